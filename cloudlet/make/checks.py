@@ -149,7 +149,9 @@ def _check_lab(target: str, make: MakeCall) -> None:
     if target in ("up", "preview", "backup", "restore"):
         _refuse_empty_app(make)
     if target == "restore":
-        _refuse_empty_choice_of_data(make)
+        _refuse_empty_choice_of_data(make, "FILE", "VOLUMES", "AT", "PHONE")
+    if target == "cp":
+        _refuse_empty_choice_of_data(make, "AT")
     if target == "clean":
         _refuse_lab_for_clean(make)
     if target in ("remove", "stop", "start", "logs", "restart"):
@@ -175,10 +177,10 @@ def _refuse_empty_app(make: MakeCall) -> None:
         raise UsageError("APP is empty; name a stack, or leave it out for the whole lab")
 
 
-def _refuse_empty_choice_of_data(make: MakeCall) -> None:
+def _refuse_empty_choice_of_data(make: MakeCall, *names: str) -> None:
     """Refuses `make restore FILE=$file` with an unset shell variable. Without one of these
-    variables, `restore` takes a different backup, or more volumes."""
-    for name in ("FILE", "VOLUMES", "AT", "PHONE"):
+    variables, the command takes different data, or more volumes."""
+    for name in names:
         if name in make.given and not make.value(name).strip():
             raise UsageError(f"{name} is empty; give it a value, or leave it out")
 

@@ -67,11 +67,39 @@ def sent(session: Session, command: str, pieces: Iterable[bytes]) -> Generator[N
             _check_exit(session, channel, errors)
 
 
+class Dialogue:
+    """The lines to and from a command that :func:`held` runs. Raises PhoneError."""
+
+    def __init__(self, session: Session, channel: paramiko.Channel) -> None:
+        self._session, self._channel = session, channel
+        self._heard = b""
+
+    def say(self, *lines: str) -> None:
+        with _translate_errors(self._session):
+            try:
+                self._channel.sendall("".join(f"{line}\n" for line in lines).encode())
+            except OSError:
+                # If the command has failed, its own error is reported.
+                _check_exit(self._session, self._channel, bytearray())
+                raise
+
+    def hear(self, seconds: float = STALL_TIMEOUT_SECONDS) -> str:
+        """Returns the command's next line."""
+        with _translate_errors(self._session):
+            self._channel.settimeout(seconds)
+            while b"\n" not in self._heard:
+                if not (piece := self._channel.recv(_CHUNK_SIZE)):
+                    _check_exit(self._session, self._channel, bytearray())
+                    raise EOFError
+                self._heard += piece
+        line, _, self._heard = self._heard.partition(b"\n")
+        return line.decode()
+
+
 @contextmanager
-def held(session: Session, command: str, stdin: str) -> Generator[None]:
-    """Runs the ``with`` block between a command's first output and the end of its stdin, then
-    awaits the exit. Raises PhoneError."""
-    errors = bytearray()
+def held(session: Session, command: str, stdin: str) -> Generator[Dialogue]:
+    """Runs the ``with`` block beside a command, then ends the command's stdin, and awaits its exit.
+    Raises PhoneError."""
     with (
         run_log.span(session.host.name, shell.describe(command)),
         _open_channel(session, command) as channel,
@@ -79,12 +107,10 @@ def held(session: Session, command: str, stdin: str) -> Generator[None]:
         with _translate_errors(session):
             channel.settimeout(STALL_TIMEOUT_SECONDS)
             channel.sendall(stdin.encode())
-            if not channel.recv(_CHUNK_SIZE):
-                _check_exit(session, channel, errors)
-        yield
+        yield Dialogue(session, channel)
         with _translate_errors(session):
             channel.shutdown_write()
-            _check_exit(session, channel, errors)
+            _check_exit(session, channel, bytearray())
 
 
 def _read_errors(channel: paramiko.Channel, errors: bytearray) -> None:

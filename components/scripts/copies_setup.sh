@@ -1,7 +1,7 @@
 # copies_setup.sh install|state|remove, as root. Sets up programs/copies.sh, which copies volumes on schedule,
 # and lets the lab's other phones leave their copies here.
 # These variables come before this text: SETTINGS, PLACES, DECLARED, COMMANDS, ENVIRONMENT, PASSWORD, OLD_PASSWORDS, KEY,
-# PUBLIC_KEYS, KNOWN_HOSTS, COPIES_SCRIPT, VOLUME_SCRIPT. COMMANDS has lines with volume, service and command, between tabs.
+# PUBLIC_KEYS, KNOWN_HOSTS, PEERS, COPIES_SCRIPT, VOLUME_SCRIPT. COMMANDS has lines with volume, service and command, between tabs.
 # shellcheck shell=sh
 . include/services.sh
 . include/faults.sh
@@ -26,9 +26,9 @@ install_restic() {
 		"or write cloudlet:backup: false"
 }
 
-# restic starts ssh to reach an sftp:// place.
-# shellcheck disable=SC2153 # PLACES comes before this text
-needs_ssh() { printf '%s\n' "$PLACES" | grep -qF ' sftp://'; }
+# restic starts ssh to reach an sftp:// place, and phones with the volumes of one stack agree on a moment through it.
+# shellcheck disable=SC2153 # PLACES and PEERS come before this text
+needs_ssh() { [ -n "$PEERS" ] || printf '%s\n' "$PLACES" | grep -qF ' sftp://'; }
 
 # postmarketOS comes with the SSH server only.
 install_ssh() {
@@ -95,6 +95,7 @@ put_for_restart() {
 install() {
 	install_restic
 	install_ssh
+	need_gnu_tar
 	let_copies_in
 	umask 077
 	mkdir -p "$PLACE/status"
@@ -109,11 +110,15 @@ install() {
 	# This forgets the keys that ssh has learnt from servers outside of the lab.
 	if [ -n "$(file_fault "$PLACE/places" "$PLACES")$(known_hosts_fault)" ]; then
 		put "$PLACE/known_hosts" "$KNOWN_HOSTS"
+		# A new or replaced place has no backups.
+		rm -rf "$PLACE/due"
+		cp -R "$PLACE/status" "$PLACE/due"
 	fi
 	each_file put_for_restart
 	# Each copy reads these anew, and a restart would end a copy that is under way.
 	put "$PLACE/declared" "$DECLARED"
 	put "$PLACE/key" "$KEY"
+	put "$PLACE/peers" "$PEERS"
 	rm -rf "$PLACE/commands"
 	mkdir "$PLACE/commands"
 	each_command put
@@ -159,13 +164,14 @@ state() {
 	fi
 	# One key has many texts, because its format has a random number.
 	file_fault "$PLACE/key"
+	file_fault "$PLACE/peers" "$PEERS"
 	known_hosts_fault
 }
 
 remove() {
 	remove_service copies
 	sh "$PLACE/volume.sh" release 2>/dev/null || true
-	rm -rf "$PLACE" "$KEPT/.ssh"
+	rm -rf "$PLACE" "$KEPT/.ssh" /run/cloudlet-meetings
 	if id -u "$GUEST" >/dev/null 2>&1; then
 		if have userdel; then
 			userdel -f "$GUEST" 2>/dev/null

@@ -249,7 +249,10 @@ main() {
 		echo "without BusyBox, forward and the lab's registry cannot use this phone"
 	fi
 	if ! getfattr --version >/dev/null 2>&1 && ! (install_package attr); then
-		echo "without the package attr, backups, moves and rollbacks on this phone drop extended attributes"
+		echo "without the package attr, this phone cannot restore the extended attributes in backups of cloudlet 0.11"
+	fi
+	if ! has_gnu_tar && ! (install_package tar); then
+		echo "without the package tar, this phone cannot back up, move or restore a volume"
 	fi
 	load_modules
 	join_docker_group "$1"

@@ -13,16 +13,16 @@
 #                              deletes them. Its second line names the places that it cannot read
 #   bring NAME STACK [PHONE [TIME]]
 #                              stages the newest copy, or the one whose time begins so, for `volume_replace.sh commit`
+#   open NAME PHONE TIME       unpacks the paths that begin with ONLY of that copy, and prints their folder. It deletes
+#                              them when standard input ends
 # shellcheck shell=sh
 . include/restic.sh
 . include/volumes.sh
-. include/attributes.sh
+. include/staging.sh
 . include/origins.sh
 
 KEPT=/var/lib/cloudlet-copies/volumes
-# The status of dump if its command has accepted only a part of the copy.
-CUT_OFF=99
-# check leaves so much of the disk to the running services.
+# check and open leave so much of the disk to the running services.
 SPARE_MB=100
 # choose skips the places that match this pattern.
 skipped='^$'
@@ -34,7 +34,7 @@ lab_volumes() { cat "$PLACE/declared" "$PLACE/in_use" 2>/dev/null; }
 each_origin() {
 	local volumes volume name own
 	volumes=$(docker_root '')/volumes
-	lab_volumes | sort -u | while read -r volume name; do
+	lab_volumes | cut -d ' ' -f 1,2 | sort -u | while read -r volume name; do
 		own=$(origin_of "$volumes/$volume/_data")
 		if [ -n "$own" ]; then
 			"$1" "$name" "$volumes/$volume/_data" "$own"
@@ -125,59 +125,103 @@ newest_away() {
 	newest "$@"
 }
 
-# dump SNAPSHOT REPOSITORY BYTES COMMAND...: gives the command one copy as a tar
-dump() {
-	local snapshot="$1"
-	local repository="$2"
+# read_tar REPOSITORY SNAPSHOT FILE FOLDER
+read_tar() {
 	local end
-	kilobytes=$(($3 / 1024))
-	shift 3
 	# tar accepts an archive that ends between two files, so restic must have succeeded, too. A pipe hides the status
 	# of its first command, so the word `complete` goes around the pipe, on descriptor 3.
 	end=$({
-		{ ask_with_any_password "$repository" dump --no-lock "$snapshot" /files.tar 3>&- && echo complete >&3; } | "$@" >/dev/null
+		{ ask_with_any_password "$1" dump --no-lock "$2" "$3" 3>&- && echo complete >&3; } | read_archive "$4"
 	} 3>&1) || return
-	[ "$end" = complete ] || return "$CUT_OFF"
+	[ "$end" = complete ]
 }
 
-# tar may end before the zeros that follow the last file, and restic would fail.
-unpack_for_check() { tar -C "$trial/files" -xf - && cat; }
+# read_copy SNAPSHOT REPOSITORY BYTES FOLDER: unpacks a copy into an empty folder. $PATTERN limits a first pass to the
+# paths that begin with $ONLY.
+read_copy() {
+	kilobytes=$(($3 / 1024))
+	case $1 in
+	*+*)
+		ask_with_any_password "$2" restore --no-lock --sparse --target "$4" ${PATTERN:+--include "$PATTERN"} "${1#*+}:/_data" >&2 &&
+			read_tar "$2" "${1%+*}" /changes.tar "$4"
+		;;
+	*) read_tar "$2" "$1" /files.tar "$4" ;;
+	esac
+}
 
-check() {
-	local snapshot repository bytes files needed
-	choose "$1"
-	[ -n "$chosen" ] || die "there is no copy of $1"
-	# Global, for the trap. Beside the volume, the files could replace its own. Docker empties tmp when it starts.
+# begin_trial NAME: sets $trial to a temporary folder. Beside the volume, the files could replace its own. Docker empties
+# tmp when it starts.
+begin_trial() {
+	need_gnu_tar
 	trial=$(docker_root '')/tmp/cloudlet-backup-test.$1
 	trap 'rm -rf "$trial"' EXIT
+	trap 'exit 1' HUP INT TERM PIPE
+}
+
+# try_copy SNAPSHOT REPOSITORY BYTES NEEDED_BYTES: unpacks it into $trial/files
+try_copy() {
+	local needed=$(($4 / 1048576 + SPARE_MB))
+	rm -rf "$trial"
+	(umask 077 && mkdir -p "$trial/files")
+	[ "$(free_kb "$trial")" -ge $((needed * 1024)) ] ||
+		die "not unpacked, because that needs $needed MB free on the phone's disk; make room there"
+	read_copy "$1" "$2" "$3" "$trial/files" && (finish_reading "$trial/files" /dev/null)
+}
+
+check() {
+	local snapshot repository bytes files
+	choose "$1"
+	[ -n "$chosen" ] || die "there is no copy of $1"
+	begin_trial "$1"
 	printf '%s\n' "$chosen" | while read -r _ _ _ _ snapshot repository bytes _; do
-		rm -rf "$trial"
-		(umask 077 && mkdir -p "$trial/files")
-		needed=$((bytes / 1048576 + SPARE_MB))
-		[ "$(free_kb "$trial")" -ge $((needed * 1024)) ] ||
-			die "not tested, because that needs $needed MB free on the phone's disk; make room there"
-		dump "$snapshot" "$repository" "$bytes" unpack_for_check ||
+		try_copy "$snapshot" "$repository" "$bytes" "$bytes" ||
 			die "the copy in $repository is damaged, or the connection broke"
 	done
-	rm -f "$trial/files/.$IMAGES" "$trial/files/$PACKED_ATTRIBUTES"
-	files=$(find "$trial" -type f -print0 | tr -dc '\000' | wc -c)
+	files=$(find "$trial/files" -type f -print0 | tr -dc '\000' | wc -c)
 	echo "$files $(du -sk "$trial/files" | cut -f 1) $(printf '%s\n' "$chosen" | head -n 1 | cut -d ' ' -f 1,2)"
 	printf '%s\n' "$unread"
+}
+
+# open_copy NAME PHONE TIME: sets $trial/files, from the first place that can be read
+open_copy() {
+	local snapshot repository bytes needed
+	choose "$@"
+	[ -n "$chosen" ] || die "there is no copy of $1 from $3"
+	begin_trial "$1.$$"
+	while read -r _ _ _ _ snapshot repository bytes _; do
+		needed=$bytes
+		if [ -n "$PATTERN" ] && contains "$snapshot" +; then
+			needed=$(ask_with_any_password "$repository" ls --no-lock --long "${snapshot#*+}" |
+				ONLY=" /_data/$ONLY" awk 'index($0, ENVIRON["ONLY"]) { sum += $4 } END { printf "%.0f\n", sum }')
+		fi
+		if try_copy "$snapshot" "$repository" "$bytes" "$needed"; then
+			return
+		fi
+	done <<-END
+		$chosen
+	END
+	die "the copy of $1 cannot be read from any place"
+}
+
+open() {
+	open_copy "$@" </dev/null
+	echo "$trial/files"
+	cat >/dev/null
 }
 
 bring() {
 	local owner mode snapshot repository bytes folder
 	choose "$1" "${3-}" "${4-}"
 	[ -n "$chosen" ] || die "there is no copy of $1${4:+ from $4}"
+	need_gnu_tar
 	while read -r _ _ owner mode snapshot repository bytes _; do
-		if dump "$snapshot" "$repository" "$bytes" sh "$PLACE/volume.sh" unpack "${1%@*}" "$2" "$owner" "$mode"; then
+		folder=$(begin_staging "${1%@*}" "$2" </dev/null)
+		if read_copy "$snapshot" "$repository" "$bytes" "$folder" && (end_staging "$folder" "$owner" "$mode"); then
 			# Otherwise `make status` would advise the same restore again.
 			rm -f "$PLACE/shrank/$1"
 			return
-		elif [ $? -eq "$CUT_OFF" ] && folder=$(folder_of "${1%@*}"); then
-			# In a sealed volume, the next unpack would take these files for complete ones.
-			rm -rf "${folder%/*}/${NEW:?}"
 		fi
+		discard "${folder%/*}"
 	done <<-END
 		$chosen
 	END

@@ -4,7 +4,7 @@
 #   stores.sh delete STACK VOLUME          deletes a volume of the live store
 # shellcheck shell=sh
 set +e
-. include/attributes.sh
+. include/changes.sh
 . include/services.sh
 . include/store.sh
 
@@ -45,14 +45,12 @@ close_volumes() {
 
 # set_aside VOLUME FOLDER: keeps these files until the user deletes them, and prints the volume and its new name
 set_aside() {
-	local copy="${IMAGE%.*}.aside" name list
+	local copy="${IMAGE%.*}.aside" name
 	[ -n "$(ls -A "$2")" ] || return 0
 	# BusyBox's df finds no file system for a folder in a subvolume.
 	[ "$(copy_kilobytes "$2")" -lt $(($(stat -f -c '%a * %S / 1024' "$DOCKER"))) ] || return
 	rm -rf "$copy"
-	cp -a "$2" "$copy" || return
-	list=$(list_attributes "$2") || return
-	set_attributes "$copy" "$list" >&2 || return
+	(need_gnu_tar && copy_folder "$2" "$copy") || return
 	sync -f "$copy" || return
 	# The volume appears only when its files are complete.
 	name=$(name_for_old_data "$DOCKER" "$1")

@@ -1,10 +1,11 @@
 # As root. Copies single files into a volume and out of it, while its containers may run.
-#   volume_cp.sh list VOLUME LEVELS STEP...
+#   volume_cp.sh list VOLUME|FOLDER LEVELS STEP...
 #       The STEPs lead to a path: . ./a ./a/b. It prints these fields, each with a NUL after it: the volume's folder;
 #       its free blocks and their size; the FORMAT of each step, and of what is at most LEVELS below the last one;
 #       then the name and the target of each link.
 #   volume_cp.sh get FOLDER
-#       prints files as tars, one after the other. NAMES has their names, with a NUL after each, in base64.
+#       prints files as a tar. NAMES has their names, with a NUL after each, in base64. If IS_FIRST_PASS is set, a file
+#       that a service changes meanwhile may be missing or torn.
 #   volume_cp.sh put FOLDER USER:GROUP
 #       reads a tar from standard input. What it has below `new` replaces nothing, what it has below `changed` does,
 #       and its last file is `complete`. USER:GROUP gets the links.
@@ -16,6 +17,7 @@
 #       changes the folders in NAMES, each of which begins with a slash.
 # shellcheck shell=sh
 . include/volumes.sh
+. include/changes.sh
 
 # A name is bytes, and need not be UTF-8.
 export LC_ALL=C
@@ -50,15 +52,25 @@ search() {
 	[ -z "$errors" ] || die "$errors"
 }
 
+# own_folder VOLUME
+own_folder() {
+	local folder options
+	folder=$(folder_of "$1") || die "the volume $1 is not here"
+	options=$(docker volume inspect --format '{{.Options}}' "$1") || die "Docker has not described the volume $1"
+	case $options in
+	*device:*) die "$1 has its files on a device or a server; copy them there without cloudlet" ;;
+	esac
+	echo "$folder"
+}
+
 list() {
 	local volume="$1"
 	local levels="$2"
-	local folder options step
+	local folder step
 	shift 2
-	folder=$(folder_of "$volume") || die "the volume $volume is not here"
-	options=$(docker volume inspect --format '{{.Options}}' "$volume") || die "Docker has not described the volume $volume"
-	case $options in
-	*device:*) die "$volume has its files on a device or a server; copy them there without cloudlet" ;;
+	case $volume in
+	/*) folder=$volume ;;
+	*) folder=$(own_folder "$volume") ;;
 	esac
 	enter_volume "$folder"
 	remove_old_parts "$folder"
@@ -79,23 +91,11 @@ list() {
 		-exec sh -c 'for link; do printf "%s\000" "$link"; readlink "$link"; printf "\000"; done' sh {} +
 }
 
-# without_links COMMAND...: runs it with a mount of its own, in which the kernel follows no link below the present folder.
-# A container may put a link in the place of a folder at any moment. Linux before 5.10 ignores the option.
-without_links() {
-	# shellcheck disable=SC2016 # the inner shell expands it
-	local mounted='busybox mount -o bind "$PWD" "$PWD" && busybox mount -o remount,bind,nosymfollow "$PWD" && cd "$PWD" && exec "$@"'
-	if busybox unshare -m sh -c "$mounted" sh true 2>/dev/null; then
-		busybox unshare -m sh -c "$mounted" sh "$@"
-	else
-		"$@"
-	fi
-}
-
 get() {
 	enter_volume "$1"
-	# 255 stops xargs. After half a file, the reader would take the next tar for the rest of that file.
+	need_gnu_tar
 	printf '%s' "$NAMES" | base64 -d |
-		without_links xargs -0 sh -c 'tar --no-recursion --numeric-owner -cf - "$@" || exit 255' sh ||
+		${IS_FIRST_PASS:+despite_changes} without_links tar --no-recursion --numeric-owner -cf - --null --files-from=- ||
 		die "a file changed or cannot be read; run the command again"
 }
 

@@ -2,8 +2,7 @@
 #   volume_home.sh claim VOLUME GENERATION
 #   volume_home.sh origin VOLUME     prints its origin, if it has one
 #   volume_home.sh set_origin VOLUME ORIGIN
-#   volume_home.sh checksum VOLUME [unpacked]
-#                                    prints one checksum of the volume's files, or of those of `volume.sh unpack`
+#   volume_home.sh checksum VOLUME   prints one checksum of the volume's files
 #   volume_home.sh retire VOLUME STACK
 #                                    sets a volume that no running container uses aside, and prints its new name
 #   volume_home.sh revive NAME VOLUME STACK
@@ -13,6 +12,7 @@
 #   volume_home.sh await             stores NOTES, with a line VOLUME GENERATION PHONE... for each volume on an absent phone
 # shellcheck shell=sh
 . include/volumes.sh
+. include/duplicate.sh
 . include/mirrors.sh
 
 is_empty() {
@@ -63,12 +63,7 @@ each() {
 checksum() {
 	local folder
 	folder=$(folder_of "$1") || die "the volume $1 is not here"
-	if [ -n "${2-}" ]; then
-		folder=${folder%/*}/$NEW
-	fi
 	cd "$folder" || exit
-	# The files must outlive a power cut before their phone becomes the home.
-	sync
 	{
 		each d stat -c '%n %a %u:%g'
 		each f stat -c '%n %a %u:%g %s'
@@ -129,6 +124,14 @@ revive() {
 	local kept folder
 	kept=$(folder_of "$1") || die "the volume $1 is not here"
 	remove_tasks "$1"
+	volumes=${kept%/*/*}
+	rm -f "${kept%/*}/$COPIED_STATE"
+	# A service's writes would change each copy that shares a file with this one.
+	if [ -n "$(sharers "$1")" ]; then
+		duplicate "$kept" "${kept%/*}"
+		mv "$kept" "${kept%/*}/$PART.shared"
+		finish_swap "$kept"
+	fi
 	# A seal stays until the files are there, because Swarm may start a task at any moment.
 	if ! is_sealed "$(folder_of "$2")"; then
 		retire "$2" "$3"

@@ -1,7 +1,7 @@
 # As root. The phone's side of components/storage/volumes/replacing.py. New files are first staged beside the volume's own.
 #   volume_replace.sh room VOLUME    prints in KB: its size, the room beside its files, and the room on the disk; then
 #                                    whether it is in a store
-#   volume_replace.sh stage NAME VOLUME [link]
+#   volume_replace.sh stage NAME VOLUME
 #                                    stages a copy of the files of NAME, which may be the volume itself
 #   volume_replace.sh empty VOLUME   stages an empty folder
 #   volume_replace.sh images VOLUME  prints the image record of the staged files
@@ -14,7 +14,6 @@
 # shellcheck shell=sh
 . include/volumes.sh
 . include/discard.sh
-. include/attributes.sh
 . include/duplicate.sh
 . include/mirrors.sh
 
@@ -48,7 +47,7 @@ stage() {
 		create_incomplete "$2" "$stack"
 	fi
 	finish_swap "$volumes/$2/_data"
-	duplicate "$source" "$volumes/$2" "${3-}"
+	duplicate "$source" "$volumes/$2"
 }
 
 empty() {
@@ -76,7 +75,7 @@ prepare_aside() {
 	copy_images "$1" "$volumes/$2/$NEW_IMAGES"
 	# No rename leads out of a store.
 	if [ -e "${1%/*}/$PROTECTED" ]; then
-		duplicate "$1" "$volumes/$2" ''
+		duplicate "$1" "$volumes/$2"
 		complete_copy "$2"
 	fi
 	flush "$volumes"
@@ -135,7 +134,7 @@ prepare_commit() {
 	local kind=rollback
 	[ -d "$volumes/$1/$NEW" ] || die "nothing was staged for $1"
 	refuse_used "$1"
-	# The copy of volume.sh that reads scheduled copies may be from an older release, and stage no record.
+	# Staged files without a record must not keep that of the present ones.
 	touch "$volumes/$1/$NEW_IMAGES"
 	if ! has_files "$folder"; then
 		name=-
@@ -244,7 +243,7 @@ main() {
 	case $1 in
 	room | images | incomplete) "$@" ;;
 	abandon)
-		end_duplicate "$2"
+		kill_duplicate "$2"
 		exclusively "$@"
 		;;
 	*) exclusively "$@" ;;

@@ -1,30 +1,155 @@
-# As root. Copies the files of a volume that no container uses, for an update and its rollback.
-#   volume_update.sh keep VOLUME NAME STACK PURPOSE [link]
-#                                    makes the set-aside copy NAME, which the inventory lists only when it is complete
+# As root. Copies the files of a volume for an update and its rollback. A copy takes the unchanged files from the backup
+# of the update before.
+#   volume_update.sh needs VOLUME    prints the KB that a copy would take
+#   volume_update.sh prepare VOLUME NAME STACK PURPOSE
+#                                    begins the set-aside copy NAME while the services run
+#   volume_update.sh keep VOLUME NAME STACK PURPOSE
+#                                    makes or completes that copy of a volume that no container uses. The inventory lists
+#                                    it only when it is complete
 #   volume_update.sh kept            prints NAME PURPOSE STACK for each complete copy that `keep` has made
+#   volume_update.sh back NAME VOLUME PRESENT
+#                                    stages the files of the copy NAME, for `volume_replace.sh commit`. PRESENT is the copy
+#                                    of the volume's present files. Without room, it prints `linked`: then NAME must go
+#                                    before a service starts. It also prints each earlier copy that it had to delete
 #   volume_update.sh mark VOLUME MARK
 #                                    leaves MARK in the volume's store, after a rollback has replaced its files
 #   volume_update.sh marks STACK VOLUME...
 #                                    prints the marks in the last snapshot that this standby has received
 #   volume_update.sh free VOLUME...  if the disk is full, kills these volumes' containers, and makes room for Docker
+#   volume_update.sh room            prints the free KB of the disk
 #   volume_update.sh drop NAME       deletes a set-aside copy, also one that is still being made
-# `link` makes hard links where it can. A rollback then needs no disk, which a migration may have filled.
-# So only one of the two names may be written afterwards, and the other one must go.
+#   volume_update.sh end VOLUME...   ends their trial, so that the scheduled backups go on
 # shellcheck shell=sh
 . include/volumes.sh
-. include/attributes.sh
 . include/duplicate.sh
 
 MARK=cloudlet.put-back
 PURPOSE=cloudlet.purpose
+# A copy leaves so much of the disk to the services.
+SPARE_KB=102400
+
+purpose_of() { cut -d ' ' -f 1 "$volumes/$1/$PURPOSE" 2>/dev/null || true; }
+
+is_kept() { [ -s "$volumes/$1/$PURPOSE" ] && [ ! -e "$volumes/$1/$WAITS" ]; }
+
+# base_of VOLUME: prints the folder of the newest pre-update backup that a new copy can build on, or nothing.
+# On a full disk, a rollback deletes the copies that share files with its backup. It must not delete the writes of an
+# undone update, so no later copy builds on a backup from before those.
+base_of() {
+	local base=''
+	local own
+	for own in "$volumes/$1".moved-*; do
+		case $(purpose_of "${own##*/}") in
+		undone-update) base='' ;;
+		before-update)
+			if [ -s "$own/$COPIED_STATE" ] && is_kept "${own##*/}"; then
+				base=$own
+			fi
+			;;
+		esac
+	done
+	printf %s "$base"
+}
+
+# state_of_base BASE: prints the file with its state. Without a base, all files count as changed.
+state_of_base() {
+	if [ -n "$1" ]; then
+		echo "$1/$COPIED_STATE"
+	else
+		echo /dev/null
+	fi
+}
+
+needs() {
+	local folder
+	folder=$(folder_of "$1") || die "the volume $1 is not here"
+	state_of "$folder" | mark_changes "$(state_of_base "$(base_of "$1")")" - | marked_kilobytes "$folder" -
+}
+
+# fits KB
+fits() { [ $(($1 + SPARE_KB)) -le "$(free_kb "$volumes")" ]; }
+
+# first_pass FOLDER BASE: fills $unfinished. Its file `state` says what the copy is equal to.
+first_pass() {
+	into "$unfinished/before" state_of "$1" || return
+	settle "$1" "$unfinished/before"
+	into "$unfinished/marked" mark_changes "$(state_of_base "$2")" "$unfinished/before" || return
+	fits "$(marked_kilobytes "$1" "$unfinished/marked")" || die "the copy would fill the disk"
+	if [ -n "$2" ]; then
+		link_folder "$2/_data" "$unfinished/files" || return
+	else
+		mkdir "$unfinished/files" || return
+	fi
+	catch_up "$1" "$unfinished/files" "$unfinished/marked" || return
+	# The stopped services would otherwise wait for this.
+	flush "$unfinished"
+	mv "$unfinished/before" "$unfinished/state"
+}
+
+prepare() {
+	local folder base
+	folder=$(folder_of "$1") || die "the volume $1 is not here"
+	base=$(base_of "$1")
+	# An earlier run has made the copy, or `keep` will only link the files.
+	if [ "$4" != before-update ] && { is_kept "$2" || [ -z "$base" ]; }; then
+		return
+	fi
+	create_incomplete "$2" "$3"
+	begin_duplicate "$volumes/$2"
+	or_give_up first_pass "$folder" "$base"
+}
+
+# last_pass FOLDER
+last_pass() {
+	# A kill from here on leaves files of which no state is known.
+	mv "$unfinished/state" "$unfinished/before" || return
+	into "$unfinished/after" state_of "$1" || return
+	into "$unfinished/marked" mark_changes "$unfinished/before" "$unfinished/after" running || return
+	catch_up "$1" "$unfinished/files" "$unfinished/marked" || return
+	mv "$unfinished/after" "$unfinished/state"
+}
+
+# check_room_for_back BASE: fails unless the files fit that the volume needs to be equal to BASE again
+check_room_for_back() { fits "$(mark_changes "$unfinished/state" "$1/$COPIED_STATE" | marked_kilobytes "$1/_data" -)"; }
+
+# copy_idle FOLDER NAME BASE: fills $unfinished
+copy_idle() {
+	unfinished=$volumes/$2/$PART.update
+	if [ -e "$unfinished/state" ]; then
+		or_give_up last_pass "$1"
+	else
+		begin_duplicate "$volumes/$2"
+		or_give_up first_pass "$1" "$3"
+	fi
+}
+
+# end_copy FOLDER NAME
+end_copy() {
+	unfinished=$volumes/$2/$PART.update
+	mv "$unfinished/state" "$volumes/$2/$COPIED_STATE"
+	end_duplicate "$1" "$volumes/$2"
+}
 
 keep() {
-	local folder
+	local folder base
 	folder=$(idle_folder "$1")
+	base=$(base_of "$1")
 	create_incomplete "$2" "$3"
 	echo "$4 $3" >"$volumes/$2/$PURPOSE"
-	duplicate "$folder" "$volumes/$2" "${5-}"
+	if [ "$4" = before-update ] || ! can_link "$folder" "$volumes"; then
+		copy_idle "$folder" "$2" "$base"
+		end_copy "$folder" "$2"
+	elif [ -n "$base" ] && (copy_idle "$folder" "$2" "$base" && check_room_for_back "$base") 2>/dev/null; then
+		end_copy "$folder" "$2"
+	else
+		# The volume's files are about to be replaced, so they need no room.
+		rm -f "$volumes/$2/$COPIED_STATE"
+		duplicate "$folder" "$volumes/$2" link
+	fi
 	idle_folder "$1" >/dev/null
+	if [ "$4" = before-update ]; then
+		date +%s >"${folder%/*}/$TRIAL"
+	fi
 	complete_copy "$2"
 	sync
 }
@@ -32,11 +157,43 @@ keep() {
 kept() {
 	local own purpose
 	for own in "$volumes"/*.moved-*; do
-		if [ -s "$own/$PURPOSE" ] && [ ! -e "$own/$WAITS" ]; then
+		if is_kept "${own##*/}"; then
 			read -r purpose <"$own/$PURPOSE"
 			echo "${own##*/} $purpose"
 		fi
 	done
+}
+
+# take_back NAME FOLDER PRESENT: the volume keeps the files that have not changed since the copy NAME
+take_back() {
+	into "$unfinished/marked" mark_changes "$volumes/$3/$COPIED_STATE" "$volumes/$1/$COPIED_STATE" || return
+	# Only tar gives folders all their metadata.
+	sed -i 's/^= 4/+ 4/' "$unfinished/marked" || return
+	cp -dRl "$2/." "$unfinished/files" || return
+	catch_up "$volumes/$1/_data" "$unfinished/files" "$unfinished/marked"
+}
+
+back() {
+	local source folder sharer
+	source=$(idle_folder "$1")
+	folder=$(idle_folder "$2")
+	if [ -s "$volumes/$1/$COPIED_STATE" ] && [ -s "$volumes/$3/$COPIED_STATE" ]; then
+		begin_duplicate "${folder%/*}"
+		or_give_up take_back "$1" "$folder" "$3"
+		end_duplicate "$source" "${folder%/*}"
+	elif fits "$(copy_kilobytes "$source")" || ! can_link "$source" "$folder"; then
+		duplicate "$source" "${folder%/*}"
+	else
+		# A service's writes would change each copy that shares a file with the volume.
+		for sharer in $(sharers "$1"); do
+			[ "$(purpose_of "$sharer")" != undone-update ] || die "the old files of $2 do not fit; make room"
+			docker volume rm "$sharer" >/dev/null
+			echo "$sharer"
+		done
+		rm -f "$volumes/$1/$COPIED_STATE"
+		duplicate "$source" "${folder%/*}" link
+		echo linked
+	fi
 }
 
 mark() {
@@ -80,19 +237,40 @@ free_disk() {
 	make_room
 }
 
+end_trial() {
+	local volume
+	for volume; do
+		rm -f "$volumes/$volume/$TRIAL"
+	done
+	touch "$LOOK_NOW"
+}
+
+# with_copy NAME COMMAND...: a first pass may take an hour, so it makes only the commands for its own copy wait
+with_copy() {
+	local lock="/run/cloudlet-update.$1"
+	shift
+	{
+		flock 8
+		"$@"
+	} 8>"$lock"
+}
+
 main() {
+	local task="$1"
+	shift
 	volumes=$(volumes_folder)
-	case $1 in
-	free)
-		shift
-		free_disk "$@"
-		;;
-	kept) "$@" ;;
+	case $task in
+	free) free_disk "$@" ;;
+	end) end_trial "$@" ;;
+	room) free_kb "$volumes" ;;
+	kept | needs) "$task" "$@" ;;
+	prepare) with_copy "$2" prepare "$@" ;;
+	keep) with_copy "$2" exclusively keep "$@" ;;
 	drop)
-		end_duplicate "$2"
-		exclusively "$@"
+		kill_duplicate "$1"
+		with_copy "$1" exclusively drop "$@"
 		;;
-	*) exclusively "$@" ;;
+	*) exclusively "$task" "$@" ;;
 	esac
 }
 

@@ -76,6 +76,8 @@ copy_ages() {
 	# On a 32-bit phone, BusyBox's stat prints a time after January 2038 as a negative number.
 	setup=$(($(stat -c %Y "$copies/settings") & 0xffffffff))
 	while read -r _ name; do
+		# A lone phone without room relies on backup files, so its alert would never end.
+		! grep -qs 'no room on its own disk' "$copies/status/$name" || continue
 		made=$(sed -n 's/^made=//p' "$copies/status/$name" 2>/dev/null)
 		# Where no copy was made yet, the time counts from the setup.
 		echo "cloudlet_copy_age_periods{volume=\"$name\"}" \

@@ -5,9 +5,8 @@ faults strike between any two of its steps.
 """
 
 import re
-from contextlib import nullcontext
+from contextlib import contextmanager, nullcontext
 
-from cloudlet.operations.backup.archive import BackupVolume
 from components.placement.constraints import Node
 from components.placement.groups import meets
 from components.remote import swarm_api
@@ -238,16 +237,9 @@ class Computer:
         phone.volumes.plain, phone.volumes.is_sealed = phone.volumes.aside.pop(name), False
         return old
 
-    def _volume_home_checksum(self, phone, name, unpacked=""):
-        files = phone.unpacked if unpacked else phone.volumes.named(name)
+    def _volume_home_checksum(self, phone, name):
+        files = phone.volumes.named(name)
         return f"complete {files.writes}" if files else "incomplete"
-
-    def describe(self, host, held):
-        self._files(host, held.volume.name)
-        return BackupVolume(name=VOLUME, stack=STACK, phone=host.name, owner="", mode="", size=1)
-
-    def download(self, host, held):
-        return [[self._files(host, held.volume.name).copy(generation=0)]]
 
     def _files(self, host, name):
         try:
@@ -255,12 +247,17 @@ class Computer:
         except FailoverError as error:
             raise PhoneError(f"{host.name}: {error}") from None
 
-    def unpack(self, host, _, pieces):
+    def unpack(self, host, _volume, _target, pieces):
         ((self.reach(host).unpacked,),) = pieces
         self.change()
 
-    def stage_from(self, source, name, target):
-        self.unpack(target.host, None, [[self._files(source, name).copy(generation=0)]])
+    @contextmanager
+    def sending(self, source, name, target, *_):
+        """The staged files are those of the moment at which the changes are sent."""
+        self._files(source, name)
+        self.reach(target).unpacked = None
+        self.change()
+        yield lambda: self.unpack(target, "", "", [[self._files(source, name).copy(generation=0)]])
 
     # image_record.sh
 

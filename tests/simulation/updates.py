@@ -22,6 +22,7 @@ OLD_WRITES_RETURN = "the rollback sets aside only writes of a later version"
 UPDATE_ENDS = "one more `up` ends an update"
 UNWELL = "it does not run well"
 WATCH_SECONDS = 30
+_TASKS = "needs room prepare keep kept back mark marks drop free end"
 _PUT_BACK = SwarmLab.put_back
 
 
@@ -38,7 +39,7 @@ class Updates:
         self._mark_times, self._purposes = {}, {}
         # By copy, the writes of the version that has failed on it.
         self._failed = {}
-        for name in ("keep", "kept", "mark", "marks", "drop", "free"):
+        for name in _TASKS.split():
             setattr(self._computer, f"_volume_update_{name}", getattr(self, f"_{name}"))
         for name in ("watch", "has_served", "await_no_tasks", "put_back"):
             setattr(self._computer, name, getattr(self, f"_{name}"))
@@ -151,6 +152,23 @@ class Updates:
         if not phone.volumes.visible or phone.container:
             raise FailoverError(f"this phone does not serve {VOLUME}, or a container uses it")
         return phone.volumes.visible
+
+    def _needs(self, *_):
+        return "4"
+
+    def _room(self, phone):
+        return self._computer._volume_replace_room(phone, VOLUME).split()[2]
+
+    def _prepare(self, phone, *_):
+        """No command sees a copy that is only begun."""
+        phone.need_docker()
+
+    def _back(self, phone, name, *_):
+        self._idle_files(phone)
+        phone.unpacked = phone.volumes.named(name).copy()
+
+    def _end(self, *_):
+        """No phone here makes scheduled backups."""
 
     def _keep(self, phone, _volume, name, stack, purpose, *_):
         earlier = phone.volumes.aside.get(name)

@@ -14,7 +14,7 @@ from components.storage.downgrades import image_records
 from components.storage.failover import failover_resources
 from components.storage.updates import services, watching
 from components.storage.updates.swarm_lab import SwarmLab
-from components.storage.volumes import on_phones, replacing
+from components.storage.volumes import capture, on_phones
 
 # The modules whose clock, threads, connections and output are imitated.
 PACKAGES = (
@@ -74,7 +74,6 @@ class Wiring:
         stopping = SimpleNamespace(
             await_no_tasks=self._method("await_no_tasks"), await_no_containers=lambda *_: None
         )
-        transfers = ("describe", "download", "unpack")
         patches += [
             (polling.clock, "now", self._method("monotonic")),
             (polling.clock, "sleep", self._method("sleep")),
@@ -84,8 +83,8 @@ class Wiring:
             # The "file" of a backup is its volume's files.
             (archive, "contents", lambda file, _, wanted: [(it, [[file.copy()]]) for it in wanted]),
             (failover_resources, "_install", self._method("install")),
-            *((volume_files, name, self._method(name)) for name in transfers),
-            (replacing, "stage_from", self._method("stage_from")),
+            (volume_files, "unpack", self._method("unpack")),
+            (capture, "sending", self._method("sending")),
             (watching, "watch", self._method("watch")),
             (SwarmLab, "put_back", self._method("put_back")),
             (services, "has_served", self._method("has_served")),

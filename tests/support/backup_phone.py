@@ -5,6 +5,8 @@ also has the clock, and outlives the phone.
 The clock is in the past, so that a file with a later time was just written.
 """
 
+import base64
+import io
 import os
 import tarfile
 from types import SimpleNamespace
@@ -15,11 +17,12 @@ from pydantic import SecretStr
 from cloudlet.operations.backup import backup_status, scheduled_restore
 from cloudlet.program.inputs import backup_args
 from components.config import BackupConfig
+from components.remote import shell
 from components.remote.ssh import Host, PhoneError
 from components.storage.backups import backup_destinations, backup_lineage
 from components.storage.backups import scheduled_backups as installer
 from components.storage.volumes import on_phones
-from tests.support.fake_phone import FakePhone
+from tests.support.fake_phone import FakePhone, calling
 from tests.support.needed_programs import needed
 from tests.support.operations_samples import phone as configured
 
@@ -35,7 +38,8 @@ case $* in
 ps*namespace) cat "$STATE/running" ;;
 ps*volume=*) grep -x "${last#*=}" "$STATE/running" || true ;;
 inspect*Paused*) echo true ;;
-inspect*) sed 's/$/ app_web.1.x/' "$STATE/running" ;;
+inspect*.RW*) sed 's/.*/& &/' "$STATE/running" ;;
+inspect*) sed 's/$/ app_web.1.x app/' "$STATE/running" ;;
 "volume inspect"*Driver*) echo "local " ;;
 "volume inspect"*) [ -d "${folder%/*}" ] && echo "$folder" ;;
 esac
@@ -50,7 +54,10 @@ while [ $# -gt 0 ]; do
 	--host) host=$2; shift ;;
 	--password-file) password=$2; shift ;;
 	--new-password-file) new=$2; shift ;;
+	--target) target=$2; shift ;;
+	--parent=*) parent=${1#*=} ;;
 	--) shift; break ;;
+	--time | --include) shift ;;
 	-o | --*password-file | --cache-dir | --retry-lock | --stdin-filename | --pack-size) shift ;;
 	-*) ;;
 	*) if [ -z "$task" ]; then task=$1; else ids="${ids:+$ids }$1"; fi ;;
@@ -66,6 +73,7 @@ if [ "$task" = init ]; then
 	add_key "$password"
 	echo sound >"$here/config"
 fi
+from=$PWD
 [ -e "$here/config" ] && cd "$here" || exit 10
 read -r given <"$password"
 for key in keys/* ''; do
@@ -82,16 +90,19 @@ key)
 	add_key "$new"
 	rm "$key" ;;
 backup)
-	id=$(date +%s)
+	id=$(printf %s%05d "$(date +%s)" $(($$ % 100000)))
+	[ -z "$parent" ] || [ -e "$parent.json" ] || fatal 1 "no matching ID found"
+	[ $# -gt 0 ] || set -- tar -C "$from/$ids" -c --format=posix .
 	"$@" >"$id.tar" || exit 1
 	: >"snapshots/$(printf %064d "$id")"
 	printf '{"time":"%s.5Z","hostname":"%s","tags":["%s"],"id":"%s"}' \\
-		"$($BUSYBOX date -ud "@$id" +%FT%T)" "$host" "$(echo "$tag" | sed 's/,/","/g')" "$id" \\
-		>"$id.json" ;;
+		"$($BUSYBOX date -ud "@$(date +%s)" +%FT%T)" "$host" "$(echo "$tag" | sed 's/,/","/g')" \\
+		"$id" >"$id.json" ;;
+restore) tar -C "$target" -xpf "${ids%:*}.tar" ;;
 copy) cp -r "$there"/*.* "$there/snapshots" . ;;
 forget) for id in $ids; do rm "$id".*; done ;;
 dump) cat "${ids%% *}.tar" ;;
-snapshots) grep -hs "hostname...$host" ./*.json || true ;;
+snapshots) grep -hs "$tag" ./*.json || true ;;
 esac
 """
 _SFTP = """
@@ -131,7 +142,7 @@ class BackupPhone:
             "docker": _DOCKER,
             "restic": f"SERVERS={servers} BUSYBOX={busybox}\n{_RESTIC}",
             "sftp": f"SERVERS={servers}\n{_SFTP}",
-            "date": f"cat {self._clock}",
+            "date": f'[ "$1" != -u ] || exec {busybox} date "$@"; cat {self._clock}',
             # A test cannot set the time of a file's last change.
             "stat": f'[ "$2" != %Z ] || {{ shift 2; set -- -c %Y "$@"; }}; {busybox} stat "$@"',
             # BusyBox's leaves a process behind that keeps a pipe open for up to a second.
@@ -139,6 +150,7 @@ class BackupPhone:
             "sync": "",
         }.items():
             self.fake.program(program, body)
+        self.fake.write("run/nothing", "")
         for file in ("status/.keep", "declared"):
             self.fake.write(f"{PLACE}/{file}", "")
         self.configure(to, keep)
@@ -158,6 +170,7 @@ class BackupPhone:
         for file, key in {
             "settings": "SETTINGS",
             "places": "PLACES",
+            "peers": "PEERS",
             "password": "PASSWORD",
             "volume.sh": "VOLUME_SCRIPT",
         }.items():
@@ -169,7 +182,7 @@ class BackupPhone:
 
     def data(self, volume):
         """Declares and creates the volume. Returns the folder of its files."""
-        self._declared.add(f"{volume} {volume}\n")
+        self._declared.add(f"{volume} {volume} app\n")
         self.fake.write(f"{PLACE}/declared", "".join(sorted(self._declared)))
         folder = self.fake.root / f"var/lib/docker/volumes/{volume}/_data"
         folder.mkdir(parents=True, exist_ok=True)
@@ -233,10 +246,11 @@ class BackupPhone:
     def files(self, volume, at=""):
         """The files of the backup that `restore` would take."""
         chosen = self.backups(volume).last(backup_destinations.parse_time(at) if at else None)
-        name = f"*/{volume}/{backup_destinations.parse_time(chosen.time).timestamp():.0f}.tar"
-        with tarfile.open(next(self.servers.glob(name))) as tar:
-            return {
-                it.name[2:]: tar.extractfile(it).read()
-                for it in tar
-                if it.isfile() and it.name[:2] == "./"
-            }
+        script = calling(
+            shell.script(backup_destinations.READ_SCRIPT, {"ONLY": "", "PATTERN": ""}),
+            'open_copy "$@"; tar -C "$trial/files" -c . | base64',
+        )
+        done = self.fake.sh(self.fake.text(script), volume, chosen.maker, chosen.time)
+        assert not done.returncode, done.stderr
+        with tarfile.open(fileobj=io.BytesIO(base64.b64decode(done.stdout))) as tar:
+            return {it.name[2:]: tar.extractfile(it).read() for it in tar if it.isfile()}

@@ -229,6 +229,9 @@ class FakePhone:
         # Alpine's BusyBox has it, and Debian's does not.
         if not (applets / "flock").exists():
             (applets / "flock").symlink_to(needed("flock"))
+        # The first `up` installs GNU tar.
+        (applets / "tar").unlink()
+        (applets / "tar").symlink_to(needed("tar"))
         self._path = str(applets)
         return busybox
 
@@ -249,7 +252,7 @@ class FakePhone:
         for name in ("apt-get", "busybox"):
             (self._bin / name).unlink(missing_ok=True)
         common = "sh cat sed grep tr awk cut head mkdir mv chmod touch rm basename base64 sort tail"
-        for name in (*common.split(), "flock", "setsid"):
+        for name in (*common.split(), "flock", "setsid", "tar"):
             found = shutil.which(name)
             assert found, name
             (tools / name).symlink_to(found)

@@ -172,8 +172,21 @@ class Machine:
     def do_claim(self, name, generation):
         self.volumes.setdefault(name, Data()).generation = int(generation)
 
-    def do_room(self, _name):
-        return f"1 {self.free} {self.free} no"
+    def do_room(self, volume=""):
+        return f"1 {self.free} {self.free} no" if volume else str(self.free)
+
+    def do_needs(self, _volume):
+        return "1"
+
+    def do_prepare(self, *_):
+        """No command sees a copy that is only begun."""
+
+    def do_end(self, *_volumes):
+        """No phone here makes scheduled backups."""
+
+    def do_back(self, name, volume, _present):
+        self.do_stage(name, volume)
+        return "linked" if self.free < 100 * 1024 else ""
 
     def do_keep(self, volume, name, stack, purpose, *_):
         kept = copy.deepcopy(self._idle(volume))

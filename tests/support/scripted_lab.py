@@ -53,7 +53,8 @@ case $* in
 ps*namespace) exec cat "$STATE/running" ;;
 ps*volume=*) grep -x "${last#*=}" "$STATE/running"; exit 0 ;;
 inspect*Paused*) echo true; exit ;;
-inspect*) exec sed 's/$/ app_web.1.x/' "$STATE/running" ;;
+inspect*.RW*) exec sed 's/.*/& &/' "$STATE/running" ;;
+inspect*) exec sed 's/$/ app_web.1.x app/' "$STATE/running" ;;
 "volume inspect"*Driver*) echo "local "; exit ;;
 esac
 """
@@ -112,8 +113,17 @@ class ScriptedMachine(Machine):
         with self.fake.logged_in(line) as process:
             process.stdin.write(text)
             process.stdin.flush()
-            if process.stdout.read(1):
-                yield
+
+            def say(*lines):
+                process.stdin.write("".join(f"{it}\n" for it in lines).encode())
+                process.stdin.flush()
+
+            def hear(_seconds=0):
+                if not (heard := process.stdout.readline()):
+                    raise PhoneError(f"{self.phone}: {process.communicate()[1].decode()}")
+                return heard.decode().removesuffix("\n")
+
+            yield SimpleNamespace(say=say, hear=hear)
             _, errors = process.communicate()
         if process.returncode:
             raise PhoneError(f"{self.phone}: {errors.decode()}")
@@ -350,8 +360,9 @@ class ScriptedLab(ImitatedLab):
         made = provider.update("", self.stored, props) if self.stored else provider.create(props)
         self.stored, self.members = made.outs, sorted({*self.members, *self.hosts})
         self.labels = {name: [] for it in groups for name in it.volumes} | self.labels
+        declared = "".join(f"{it} {it} {it.partition('_')[0]}\n" for it in self.labels)
         for machine in self.machines.values():
-            machine.fake.write(f"{PLACE}/declared", "".join(f"{it} {it}\n" for it in self.labels))
+            machine.fake.write(f"{PLACE}/declared", declared)
         doubts = self.stored.get("doubts", ())
         settled = {name: it for name, it in self.stored["homes"].items() if name not in doubts}
         volume_labels.VolumeLabelsProvider().create({"homes": settled, "users": []})

@@ -8,6 +8,7 @@ from unittest.mock import patch
 import paramiko
 
 from components.remote import shell
+from components.remote.shell import script as original_script
 from components.remote.ssh import Host
 from tests.support import ssh_server
 from tests.support.fake_phone import wait_for
@@ -74,13 +75,13 @@ class WiredPhone:
     @contextlib.contextmanager
     def served(self, folder):
         key = paramiko.PKey.from_path(private_key(folder / "host"))
-        script = shell.script
 
-        def with_own_run_folder(*arguments):
-            return script(*arguments).replace("=/run/", f"={self.phone.root}/run/")
+        def with_own_folders(*arguments):
+            text = original_script(*arguments).replace("=/run/", f"={self.phone.root}/run/")
+            return text.replace(":-/var/lib/docker}", f":-{self.phone.root}/var/lib/docker}}")
 
         with (
-            patch.object(shell, "script", with_own_run_folder),
+            patch.object(shell, "script", with_own_folders),
             ssh_server.phone(self.answer, key=key) as served,
         ):
             own = str(private_key(folder / "id"))

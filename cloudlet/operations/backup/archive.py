@@ -3,6 +3,9 @@
 ``age -d FILE | tar -xz`` opens it, too, so a backup does not depend on this program. Each volume is
 a tar archive split into numbered files, so no computer needs memory or disk for a whole volume at
 once. To unpack one, run ``cat volumes/phone-1/go_coffee_postgres/* | tar -x``.
+
+That tar was read while the services ran. The one in ``changes/`` has what they changed meanwhile,
+and the list ``.cloudlet.state`` of all files that belong to the backup's moment.
 """
 
 import gzip
@@ -32,16 +35,17 @@ from components.project.folder import lab_folder
 
 from . import age_file
 
-# Format 1 has no volumes.
-FORMAT = 2
+# Format 1 has no volumes, and format 2 no changes.
+FORMAT = 3
 _ABOUT = "backup.json"
 _STATE = "state.json"
 _SWARM = "swarm.tar.gz"
 _VOLUMES = "volumes"
+_CHANGES = "changes"
 _PROJECT = "project"
 _PART = 8 * 1024 * 1024
 _PIECE = 256 * 1024
-# About as small as `gzip -1`. The next level takes twice as long, while a service is paused.
+# About as small as `gzip -1`. The next level takes twice as long.
 _COMPRESSION = 2
 # The stub of isal declares an instance.
 _DeflateError = cast(type[Exception], igzip_lib.IsalError)
@@ -54,7 +58,8 @@ class BackupVolume:
     ``name`` is Docker's name, ``stack`` the stack that uses it, and ``phone`` its source. ``owner``
     (``uid:gid``) and ``mode`` belong to its root folder. ``constraints`` and ``everywhere`` (global
     mode) describe its service. ``size`` is the size of its tar archive in bytes. ``images`` is the
-    history of the images that ran on the volume, in base64.
+    history of the images that ran on the volume, in base64. If it ``has_changes``, a second tar
+    completes the first one.
     """
 
     name: str
@@ -66,6 +71,7 @@ class BackupVolume:
     everywhere: bool = False
     size: int = 0
     images: str = ""
+    has_changes: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -174,9 +180,16 @@ class BackupWriter:
 
     def add_files(self, volume: BackupVolume, pieces: Iterable[bytes]) -> int:
         """Adds the volume's files, which ``pieces`` streams as a tar. Returns the size in bytes."""
+        return self._add_tar(_folder(volume), pieces)
+
+    def add_changes(self, volume: BackupVolume, pieces: Iterable[bytes]) -> None:
+        """Adds the tar of changes that completes the volume's files."""
+        self._add_tar(_folder(volume, _CHANGES), pieces)
+
+    def _add_tar(self, folder: str, pieces: Iterable[bytes]) -> int:
         size = 0
         for number, part in enumerate(in_groups(pieces, _PART), 1):
-            size += self._add(f"{_folder(volume)}/{number:06}", *part)
+            size += self._add(f"{folder}/{number:06}", *part)
         return size
 
     def add_lab(self, backup: Backup) -> None:
@@ -191,7 +204,6 @@ class BackupWriter:
                 {key: value for key, value in vars(volume).items() if key != "images"}
                 for volume in backup.volumes
             ],
-            # A separate key, because older releases refuse a volume with an unknown key.
             "images": {
                 _folder(volume): volume.images for volume in backup.volumes if volume.images
             },
@@ -217,7 +229,7 @@ class BackupWriter:
         member.size = sum(map(len, content))
         member.mode = 0o600
         member.mtime = int(time.time())
-        # A TarFile would copy each byte four more times, while a service is paused.
+        # A TarFile would copy each byte four more times.
         self._tar.writelines([member.tobuf(), *content, bytes(-member.size % tarfile.BLOCKSIZE)])
         return member.size
 
@@ -252,7 +264,7 @@ def read(file: Path, secret: Callable[[], str]) -> Backup:
     members = {
         name: b"".join(content)
         for name, content in _members(file, secret)
-        if not name.startswith(f"{_VOLUMES}/")
+        if not name.startswith((f"{_VOLUMES}/", f"{_CHANGES}/"))
     }
     try:
         return _backup(members)
@@ -263,9 +275,9 @@ def read(file: Path, secret: Callable[[], str]) -> Backup:
 def contents(
     file: Path, secret: str, volumes: Iterable[BackupVolume]
 ) -> Iterator[tuple[BackupVolume, Iterator[bytes]]]:
-    """Yields each of ``volumes`` with its tar stream from the backup ``file``. Consume each stream
-    before the next."""
-    wanted = {_folder(volume): volume for volume in volumes}
+    """Yields each of ``volumes`` with its tar stream from the backup ``file``, and later once more
+    with its changes, if it has some. Consume each stream before the next."""
+    wanted = {_folder(volume, top): volume for volume in volumes for top in (_VOLUMES, _CHANGES)}
     members = (
         (name.rpartition("/")[0], content) for name, content in _members(file, lambda: secret)
     )
@@ -376,8 +388,8 @@ def _unknown(file: Path) -> OperationError:
     return OperationError(f"{file} is not a backup that this version of cloudlet can read")
 
 
-def _folder(volume: BackupVolume) -> str:
-    return f"{_VOLUMES}/{volume.phone}/{volume.name}"
+def _folder(volume: BackupVolume, top: str = _VOLUMES) -> str:
+    return f"{top}/{volume.phone}/{volume.name}"
 
 
 def _configuration(stack: str) -> str:

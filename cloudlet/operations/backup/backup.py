@@ -1,7 +1,6 @@
 """Saves a lab's volumes, swarm data, Pulumi state and own files in one encrypted file."""
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -13,10 +12,9 @@ from cloudlet.operations.nodes import SwarmNode, list_nodes
 from cloudlet.operations.prompts import confirm, passphrase
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.swarm import swarm_folder
-from cloudlet.operations.volumes import homes, mounted, volume_files
+from cloudlet.operations.volumes import homes, mounted
 from cloudlet.operations.volumes.mounted import PhoneVolume
 from components.base.errors import CloudletError
-from components.base.sizes import format_size
 from components.project.hints import hint
 from components.remote.engine_api import engine
 from components.remote.parallel import in_background
@@ -28,8 +26,8 @@ from components.storage.downgrades import image_records
 from components.storage.folders import last_deployment
 from components.storage.folders.stack_paths import StackPaths
 
-from . import archive, left_out, project_files, unsaved
-from .archive import Backup, BackupVolume
+from . import archive, left_out, project_files, saving, unsaved
+from .archive import Backup
 
 FOLDER = ROOT / "backups"
 
@@ -69,7 +67,7 @@ def back_up(
             # Nothing else may load a phone, or still fail, once a service is paused.
             recorded()
             swarm, omitted = swarm_copy(), left_on_phones()
-            saved = tuple(_save(lab, phone_volume, writer, echo) for phone_volume in held)
+            saved = tuple(saving.save(lab.hosts, held, writer, echo))
             echo(f"saved the swarm's data of {host.name}")
             writer.add_lab(
                 Backup(
@@ -129,16 +127,6 @@ def _chosen(lab: DeployedLab, wanted: str, *, yes: bool) -> list[PhoneVolume]:
     return [
         phone_volume for phone_volume in volumes.held if phone_volume.volume.name in names - missing
     ]
-
-
-def _save(
-    lab: DeployedLab, held: PhoneVolume, writer: archive.BackupWriter, echo: Callable[[str], None]
-) -> BackupVolume:
-    host = lab.hosts[held.phone]
-    volume = volume_files.describe(host, held)
-    size = writer.add_files(volume, volume_files.download(host, held))
-    echo(f"saved {volume.name} of {host.name}: {format_size(size)}")
-    return replace(volume, size=size)
 
 
 def choose_manager(nodes: Sequence[SwarmNode], hosts: Mapping[str, Host]) -> SwarmNode:

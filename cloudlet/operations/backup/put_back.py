@@ -132,4 +132,6 @@ def _stage(
         if copy.phone == replacement.host.name:
             replacing.stage_copy(replacement.host, copy.name, replacement.volume)
         else:
-            volume_files.stage_from(hosts[copy.phone], copy.name, replacement)
+            source = hosts[copy.phone]
+            with volume_files.sending(source, copy.name, replacement, lambda _: None) as finish:
+                finish()

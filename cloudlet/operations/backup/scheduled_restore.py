@@ -1,7 +1,7 @@
 """Lists the scheduled backups of volumes, and restores the newest or an earlier one."""
 
 import re
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -15,8 +15,8 @@ from cloudlet.operations.volumes.mounted import PhoneVolume, VolumeInventory
 from cloudlet.operations.volumes.transfer import Move
 from cloudlet.terminal.tables import table
 from components.base.sizes import format_size
-from components.project.hints import hint
-from components.storage.backups import backup_lineage
+from components.project.hints import hint, option_hint
+from components.storage.backups import backup_lineage, moments
 from components.storage.backups.backup_destinations import Snapshot, age, format_time, parse_time
 from components.storage.volumes import advice, inventory
 from components.storage.volumes.on_phones import FILES_SECONDS
@@ -53,16 +53,18 @@ class Listing:
             lines.append(f"Made from older data, so restored only by time: {', '.join(behind)}")
         return [*lines, *self.warnings()] or [f"there is no backup of {self.volume}"]
 
+    def suitable(self, until: datetime | None) -> list[Snapshot]:
+        """Returns the backups made up to ``until``, or else those that are not behind, the newest
+        first."""
+        if not until:
+            return [backup for backup in self.copies if not backup.is_behind]
+        earlier = [backup for backup in self.copies if parse_time(backup.time) <= until]
+        # After a wrong clock, the backups are not in the order of their dates.
+        return sorted(earlier, key=lambda backup: parse_time(backup.time), reverse=True)
+
     def last(self, until: datetime | None) -> Snapshot:
-        """Returns the newest backup made up to ``until``, or else the newest that is not behind.
-        Raises OperationError without one."""
-        if until:
-            suitable = [backup for backup in self.copies if parse_time(backup.time) <= until]
-            # After a wrong clock, the backups are not in the order of their dates.
-            suitable.sort(key=lambda backup: parse_time(backup.time), reverse=True)
-        else:
-            suitable = [backup for backup in self.copies if not backup.is_behind]
-        if suitable:
+        """Returns the first of the :meth:`suitable` backups. Raises OperationError without one."""
+        if suitable := self.suitable(until):
             return suitable[0]
         lines = self.lines(datetime.now(UTC))
         if self.copies:
@@ -102,19 +104,40 @@ def parse_at(text: str, now: datetime) -> datetime:
 def show(lab: DeployedLab, wanted: str, maker: str, echo: Callable[[str], None]) -> None:
     """Prints the scheduled backups of the volumes that ``wanted`` names; changes nothing."""
     volumes, names = _find(lab, wanted)
-    reader_phones = {
+    tables = [
+        "\n".join(_listing(lab, phone, name, maker).lines(datetime.now(UTC)))
+        for name, phone in sorted(_readers(lab, volumes, names).items())
+    ]
+    echo("\n\n".join(tables) or "no service of the lab has a volume")
+
+
+def backups_of(lab: DeployedLab, volume: str, maker: str) -> tuple[str, str, Listing]:
+    """Returns a phone that can read a volume's backups, the name of their repositories, and their
+    list. Raises OperationError if ``volume`` is none, or each phone has its own."""
+    volumes, names = _find(lab, volume)
+    if names != {volume}:
+        raise OperationError(f"{volume} is no volume; write one of {', '.join(sorted(names))}")
+    readers = _readers(lab, volumes, names)
+    repository = f"{volume}@{maker}" if f"{volume}@{maker}" in readers else volume
+    if repository not in readers:
+        phone = min(readers.values())
+        raise OperationError(
+            f"each phone has its own {volume}; name one, as in {option_hint('phone', phone, 'cp')}"
+        )
+    reader = readers[repository]
+    return reader, repository, _listing(lab, reader, repository, maker)
+
+
+def _readers(lab: DeployedLab, volumes: VolumeInventory, names: set[str]) -> dict[str, str]:
+    """Returns, by the name of each volume's repositories, a phone that can read them."""
+    readers = {
         _repository_name(held): held.phone for held in volumes.held if held.volume.name in names
     }
     # Every phone can read the backups of a volume whose own phone is off.
     other = next(
         (name for name in lab.hosts if name not in volumes.unreachable), lab.managers[0].name
     )
-    reader_phones |= dict.fromkeys(names - {held.volume.name for held in volumes.held}, other)
-    tables = [
-        "\n".join(_listing(lab, phone, name, maker).lines(datetime.now(UTC)))
-        for name, phone in sorted(reader_phones.items())
-    ]
-    echo("\n\n".join(tables) or "no service of the lab has a volume")
+    return readers | dict.fromkeys(names - {held.volume.name for held in volumes.held}, other)
 
 
 def restore(
@@ -152,11 +175,7 @@ def restore(
         if target in errors and chosen and not listings[target].unread and _is_empty(lab, target)
     ]
     if faults := [error for target, error in errors.items() if target not in skipped]:
-        failed = {target.volume.name for target in errors}
-        if others := {target.volume.name for target in chosen} - failed:
-            command = hint("restore", volumes=",".join(sorted(others)), phone=maker, at=at)
-            faults.append(f"Nothing was restored. `{command}` restores only the other volumes")
-        raise OperationError("\n".join(faults))
+        raise OperationError("\n".join([*faults, *_way_to_others(chosen, errors, maker, at)]))
 
     question = ["This replaces the data in these volumes. Newer data is set aside:"]
     for target, backup in chosen.items():
@@ -168,6 +187,7 @@ def restore(
     )
     for move in moves:
         question += volume_restore.lines_for_others(move, names)
+    question += _notes_on_moments(chosen, listings, until)
     question.append(f"`{hint('restore', volumes=wanted, list=True)}` shows all backups.")
     confirm("\n".join(question), yes=yes)
 
@@ -194,14 +214,44 @@ def _choose(
     listings: Mapping[PhoneVolume, Listing], until: datetime | None
 ) -> tuple[dict[PhoneVolume, Snapshot], dict[PhoneVolume, str]]:
     """Returns the backup of each volume that has a suitable one, and the error of each other."""
-    chosen: dict[PhoneVolume, Snapshot] = {}
     errors: dict[PhoneVolume, str] = {}
     for target, listing in listings.items():
         try:
-            chosen[target] = listing.last(until)
+            listing.last(until)
         except OperationError as error:
             errors[target] = str(error)
-    return chosen, errors
+    found = {target: listings[target] for target in listings if target not in errors}
+    together = moments.choose(
+        {_repository_name(target): listing.suitable(until) for target, listing in found.items()},
+        {_repository_name(target): listing.copies for target, listing in found.items()},
+    )
+    return {target: together[_repository_name(target)] for target in found}, errors
+
+
+def _way_to_others(
+    chosen: Collection[PhoneVolume], failed: Collection[PhoneVolume], maker: str, at: str
+) -> Iterator[str]:
+    others = {target.volume.name for target in chosen} - {target.volume.name for target in failed}
+    if others:
+        command = hint("restore", volumes=",".join(sorted(others)), phone=maker, at=at)
+        yield f"Nothing was restored. `{command}` restores only the other volumes"
+
+
+def _notes_on_moments(
+    chosen: Mapping[PhoneVolume, Snapshot],
+    listings: Mapping[PhoneVolume, Listing],
+    until: datetime | None,
+) -> Iterator[str]:
+    for target, backup in chosen.items():
+        if (newest := listings[target].last(until)).time > backup.time:
+            alone = hint("restore", volumes=target.volume.name, at=format_time(newest.time))
+            yield (
+                f"{target.volume.name} has a newer backup, but the other volumes of its stack have "
+                f"none of that moment; `{alone}` restores it alone."
+            )
+    by_name = {_repository_name(target): backup for target, backup in chosen.items()}
+    if apart := moments.misfits(by_name):
+        yield f"warning: the backups of {', '.join(apart)} are not of one moment."
 
 
 def _is_empty(lab: DeployedLab, target: PhoneVolume) -> bool:

@@ -6,7 +6,6 @@ from datetime import datetime
 from functools import partial
 from pathlib import Path
 
-from cloudlet.operations.backup import archive
 from cloudlet.operations.backup.archive import Backup, BackupVolume
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
@@ -25,7 +24,7 @@ from cloudlet.operations.volumes.transfer import Move
 from components.base.sizes import format_size
 from components.project.hints import hint
 from components.project.program_terms import lab_source
-from components.remote.ssh import Host, connect
+from components.remote.ssh import Host
 from components.storage.backups import backup_lineage
 from components.storage.volumes import advice, choosing, on_phones, replacing
 from components.storage.volumes.decision import DataState
@@ -253,7 +252,6 @@ def _stage(hosts: Mapping[str, Host], file: Path, secret: str, places: Iterable[
     while waiting:
         # The file is read once for all volumes, and once more for those that go to more phones.
         now: dict[BackupVolume, str] = dict(reversed(waiting))
-        for volume, pieces in archive.contents(file, secret, now):
-            with connect(hosts[now[volume]]) as session:
-                volume_files.unpack(session, volume, pieces)
+        targets = zip(now, _replacements(hosts, now.items()), strict=True)
+        volume_files.stage_saved(file, secret, dict(targets))
         waiting = [place for place in waiting if place not in now.items()]

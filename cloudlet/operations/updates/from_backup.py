@@ -7,7 +7,6 @@ from functools import partial
 from pathlib import Path
 
 from cloudlet.operations import recorded
-from cloudlet.operations.backup import archive
 from cloudlet.operations.backup.archive import Backup
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
@@ -19,7 +18,6 @@ from components.images.versions import image_lock, lock_file
 from components.images.versions.update_record import Stage, Update, Versions
 from components.project.hints import hint
 from components.project.own_program import is_in_code
-from components.remote.ssh import connect
 from components.state.saved_state import resources_in
 from components.storage.updates import data, steps
 from components.storage.volumes import replacing
@@ -153,15 +151,17 @@ def restore_with_images(
         *(f"{name} stays as it is." for name in sorted({*uncopied, *saved} - {*volumes})),
     ]
     confirm("\n".join(lines), yes=yes)
-    for volume, pieces in archive.contents(file, secret, [saved[name] for name in volumes]):
-        copy = replace(volume, name=steps.copy_name(volume.name, back.began))
-        host = lab.hosts[homes[volume.name]]
-        target = replacing.VolumeReplacement(
-            volume=copy.name, stack=stack, host=host, size=copy.size
+    targets = {
+        saved[name]: replacing.VolumeReplacement(
+            volume=steps.copy_name(name, back.began),
+            stack=stack,
+            host=lab.hosts[homes[name]],
+            size=saved[name].size,
         )
-        with connect(host) as session:
-            stage = partial(volume_files.unpack, session, copy, pieces)
-            replacing.replace([target], stage, app.echo)
+        for name in volumes
+    }
+    stage = partial(volume_files.stage_saved, file, secret, targets)
+    replacing.replace([*targets.values()], stage, app.echo)
     app.echo(undo.go_back(app, back))
 
 

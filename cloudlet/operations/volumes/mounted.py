@@ -51,6 +51,13 @@ class PhoneVolume:
     phone: str
     containers: tuple[tuple[str, str], ...] = ()
 
+    @property
+    def commander(self) -> str:
+        """The container for the volume's backup command; empty without one of the two."""
+        if not self.volume.command:
+            return ""
+        return dict(self.containers).get(self.volume.services[0], "")
+
 
 @dataclass(frozen=True, kw_only=True)
 class VolumeInventory:

@@ -1,11 +1,11 @@
-"""Moves volumes to another phone: stops their services, copies the data, and restarts them.
+"""Moves volumes to another phone: copies the data, and stops their services for its last changes.
 
 One rename of a folder on the new phone commits the move: it marks that phone's copy as the current
 one. So even if cloudlet is killed, the next `move` or `up` finds the complete data.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, replace
 
 from cloudlet.operations.errors import OperationError
@@ -68,22 +68,42 @@ class Move:
         ]
         handover = _Handover(**vars(self), chosen=chosen, generation=generation)
 
+        sending = ExitStack()
+        finishes: dict[str, Callable[[], None]] = {}
+
+        def first_pass(replacement: VolumeReplacement) -> None:
+            self._retire_present(replacement)
+            source = hosts[chosen[replacement.volume].phone]
+            finishes[replacement.volume] = sending.enter_context(
+                volume_files.sending(source, replacement.volume, replacement, self.echo)
+            )
+
+        def prepare() -> None:
+            for replacement in outgoing:
+                if self._is_free(replacement.volume):
+                    first_pass(replacement)
+
         def stage_all() -> None:
             stopped = downtime.stopped(self.lab_homes, self.group.volumes)
-            for replacement in replacements:
-                # Retire it first, or other commands would mistake the staged files for its data.
-                if old := on_phones.retire(replacement.host, replacement.volume, replacement.stack):
-                    self.echo(stores.kept_as(old, self.target))
-            for replacement in outgoing:
-                source = hosts[chosen[replacement.volume].phone]
-                volume_files.stage_from(source, replacement.volume, replacement, self.echo)
-                backup_lineage.carry(source, replacement.host, replacement.volume)
+            for replacement in restored:
+                self._retire_present(replacement)
+            with sending:
+                for replacement in outgoing:
+                    if replacement.volume not in finishes:
+                        first_pass(replacement)
+                    self.echo(f"adding the last changes of {replacement.volume}")
+                    finishes[replacement.volume]()
+                    source = hosts[chosen[replacement.volume].phone]
+                    backup_lineage.carry(source, replacement.host, replacement.volume)
             stage()
             if replacements:
                 handover.check_stopped(stopped)
 
         try:
-            replacing.replace(replacements, stage_all, self.echo, handover, stops_first=True)
+            with sending:
+                replacing.replace(
+                    replacements, stage_all, self.echo, handover, stops_first=True, prepare=prepare
+                )
         except NoRoomError, ServiceFailedError:
             raise
         except CloudletError as error:
@@ -93,6 +113,20 @@ class Move:
             ) from None
         if self.group.failover:
             self.echo(f"Now run `{hint('up')}`, which protects {stack} again")
+
+    def _is_free(self, volume: str) -> bool:
+        """Returns whether the target can take the volume's files while the services run. A failover
+        store, and a copy that a service uses, go only when they have stopped."""
+        scan = self.lab_homes.scan
+        copies = scan.copies(volume)
+        if scan.record(self.group.stack).is_on or any(copy.stack for copy in copies):
+            return False
+        return not any(copy.users for copy in copies if copy.phone == self.target)
+
+    def _retire_present(self, replacement: VolumeReplacement) -> None:
+        """Sets the target's copy aside, or other commands would mistake the staged files for it."""
+        if old := on_phones.retire(replacement.host, replacement.volume, replacement.stack):
+            self.echo(stores.kept_as(old, self.target))
 
     def held(self, volume: str, phone: str) -> PhoneVolume:
         used = MountedVolume(

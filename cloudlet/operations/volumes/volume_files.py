@@ -1,27 +1,24 @@
 """Copies the files of a volume from a phone or onto a phone."""
 
-from collections.abc import Callable, Generator, Iterable
-from contextlib import contextmanager, suppress
-from dataclasses import replace
+from collections.abc import Callable, Generator, Iterable, Mapping
+from contextlib import ExitStack, contextmanager
 from itertools import chain
+from pathlib import Path
 
+from cloudlet.operations.backup import archive
 from cloudlet.operations.backup.archive import BackupVolume
 from cloudlet.terminal.progress import ByteCounter, reporting
 from components.base.sizes import format_size
 from components.remote import shell, streams
-from components.remote.scripts import run_script
-from components.remote.ssh import Host, PhoneError, Session, connect
-from components.storage.volumes import on_phones
-from components.storage.volumes.on_phones import FILES, checksum
+from components.remote.ssh import Host, Session, connect
+from components.storage.volumes import capture, on_phones
+from components.storage.volumes.on_phones import FILES
 from components.storage.volumes.replacing import VolumeReplacement
 
-from .mounted import MountedVolume, PhoneVolume
+from .mounted import PhoneVolume
 
-# Deleting many small files, and counting them, takes an old phone minutes.
+# Counting many small files takes an old phone minutes.
 TIMEOUT_SECONDS = 900.0
-RELEASE_TIMEOUT_SECONDS = 20.0
-# Every tar has this magic string at this offset, in the header of its first file.
-_TAR_MARK, _TAR_MARK_AT = b"ustar", 257
 
 
 def describe(host: Host, held: PhoneVolume) -> BackupVolume:
@@ -42,75 +39,52 @@ def describe(host: Host, held: PhoneVolume) -> BackupVolume:
     )
 
 
-def download(host: Host, held: PhoneVolume) -> Generator[bytes]:
-    """Streams the volume's files as a tar. Containers that use the volume are paused meanwhile,
-    unless the service's own backup command produces the tar.
-
-    Raises:
-        PhoneError: the copy is not complete.
-    """
-    volume = held.volume
-    containers = [container for _, container in held.containers]
-    makers = [container for service, container in held.containers if service == volume.services[0]]
-    settings: dict[str, str] = {}
-    if volume.command and makers:
-        containers, settings = makers[:1], {"COMMAND": volume.command}
-    with connect(host) as session:
-        line = shell.command("take", volume.name, *containers, root=True)
-        pieces = streams.receive(session, line, shell.script(FILES, settings))
-        start = b""
-        while len(start) < _TAR_MARK_AT + len(_TAR_MARK) and (piece := next(pieces, b"")):
-            start += piece
-        if not start[_TAR_MARK_AT:].startswith(_TAR_MARK):
-            what = f"the command {volume.command!r}" if settings else "tar"
-            raise PhoneError(f"{host.name}: {volume.name}: {what} printed no tar archive")
-        try:
-            yield from chain([start], pieces)
-        except PhoneError:
-            # The script cannot unpause the containers if it was killed.
-            with suppress(PhoneError):
-                run_script(session, FILES, "release", seconds=RELEASE_TIMEOUT_SECONDS)
-            raise
+def dump(host: Host, held: PhoneVolume) -> Generator[bytes]:
+    """Streams the tar of the volume's own backup command. Raises PhoneError unless a restore can
+    read all of it."""
+    line = shell.command("dump", held.volume.name, held.commander, root=True)
+    script = shell.script(FILES, {"COMMAND": held.volume.command})
+    with connect(host) as session, capture.releasing(session):
+        yield from streams.receive(session, line, script)
 
 
-@contextmanager
-def paused(session: Session, volume: str, seconds: int) -> Generator[None]:
-    """Pauses the volume's containers during the ``with`` block, which may last a minute more than
-    ``seconds``. Raises PhoneError at its end if the pause has not lasted."""
-    script = shell.script(FILES)
-    with streams.held(
-        session, shell.command_for_data(script, "hold", volume, str(seconds)), script
-    ):
-        yield
+def stage_saved(file: Path, secret: str, targets: Mapping[BackupVolume, VolumeReplacement]) -> None:
+    """Stages each of these volumes of a backup file for its target."""
+    begun: set[BackupVolume] = set()
+    for volume, pieces in archive.contents(file, secret, targets):
+        target = targets[volume]
+        with connect(target.host) as session:
+            if not volume.has_changes:
+                unpack(session, volume, target, pieces)
+            elif volume in begun:
+                capture.complete(session, target.volume, pieces)
+            else:
+                capture.unpack_first_pass(session, target.volume, target.stack, pieces)
+                begun.add(volume)
 
 
-def unpack(session: Session, volume: BackupVolume, pieces: Iterable[bytes]) -> None:
-    """Unpacks the tar stream ``pieces`` into a staging folder, which later replaces the volume."""
-    line = shell.command_for_data(
-        script := shell.script(FILES, {"ENCODED_IMAGES": volume.images}),
-        "unpack",
-        volume.name,
-        volume.stack,
-        volume.owner,
-        volume.mode,
-    )
+def unpack(
+    session: Session, volume: BackupVolume, target: VolumeReplacement, pieces: Iterable[bytes]
+) -> None:
+    """Stages a volume whose backup is the one tar ``pieces``."""
+    script = shell.script(FILES, {"ENCODED_IMAGES": volume.images})
+    arguments = (target.volume, target.stack, volume.owner, volume.mode)
+    line = shell.command_for_data(script, "unpack", *arguments)
     streams.send(session, line, chain([script.encode()], pieces))
 
 
-def stage_from(
-    source: Host, name: str, target: VolumeReplacement, echo: Callable[[str], None] = lambda _: None
-) -> None:
-    """Copies the volume ``name`` from the phone ``source`` into a staging folder on the phone of
-    ``target``. Raises PhoneError if the copy is incomplete or its checksum differs."""
-    volume = MountedVolume(name=name, stack=target.stack, services=())
-    held = PhoneVolume(volume=volume, phone=source.name)
-    contents = replace(describe(source, held), name=target.volume)
-    echo(f"copying {name} from {source.name} to {target.host.name}: {format_size(contents.size)}")
-    with connect(target.host) as session:
-        counter = ByteCounter(what=contents.name, total=contents.size)
+@contextmanager
+def sending(
+    source: Host, name: str, target: VolumeReplacement, echo: Callable[[str], None]
+) -> Generator[Callable[[], None]]:
+    """Works like :func:`capture.sending`, and shows the progress."""
+    echo(f"copying {name} from {source.name} to {target.host.name}: {format_size(target.size)}")
+    counter = ByteCounter(what=target.volume, total=target.size)
+    with ExitStack() as running:
         with reporting(counter, echo):
-            unpack(session, contents, counter.counted(download(source, held)))
-    echo(f"{name}: comparing checksums")
-    if checksum(target.host, target.volume, unpacked=True) != checksum(source, name):
-        raise PhoneError(f"{name}: the checksums on the two phones differ")
-    echo(f"{name}: the checksums are equal")
+            finish = running.enter_context(
+                capture.sending(
+                    source, name, target.host, target.volume, target.stack, counter.counted
+                )
+            )
+        yield finish

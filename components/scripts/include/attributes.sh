@@ -1,23 +1,23 @@
-# Carries extended attributes, which BusyBox's tar and cp drop. engine.sh installs the programs.
+# The list of extended attributes in a backup of cloudlet 0.11, whose tar drops them. engine.sh installs the programs.
 # shellcheck shell=sh
 
 # Other names, such as SELinux's labels and btrfs's properties, belong to the phone.
 CARRIED_ATTRIBUTES='^(user\.|trusted\.|system\.posix_acl_|security\.(capability|NTACL)$)'
 ATTRIBUTES_SECONDS=3600
 # The list's name in a volume's tar.
-# shellcheck disable=SC2034 # for volume.sh and read_copies.sh
+# shellcheck disable=SC2034 # for volume.sh and staging.sh
 PACKED_ATTRIBUTES=.cloudlet.attributes
 
 # Some builds of BusyBox have a getfattr, which knows neither this option nor those that we need.
 has_attr() { getfattr --version >/dev/null 2>&1; }
 
-# list_attributes FOLDER [SECONDS]: prints nothing if no file has any, or if the phone could not install attr
+# list_attributes FOLDER: prints nothing if no file has any, or if the phone could not install attr
 list_attributes() {
 	local errors
 	has_attr || return 0
 	{
 		errors=$({
-			cd "$1" && bounded "${2:-$ATTRIBUTES_SECONDS}" getfattr -R -P -h -d -e hex -m "$CARRIED_ATTRIBUTES" .
+			cd "$1" && bounded "$ATTRIBUTES_SECONDS" getfattr -R -P -h -d -e hex -m "$CARRIED_ATTRIBUTES" .
 		} 2>&1 >&3) && return
 	} 3>&1
 	# A FUSE file system may know no attributes at all.
@@ -79,7 +79,9 @@ set_attributes() {
 		echo "their list names a file outside of the volume"
 		return 1
 	fi
-	if ! errors=$(cd "$top" && printf '%s\n' "$list" | setfattr -h --restore=- 2>&1); then
+	errors=$(cd "$top" && printf '%s\n' "$list" | setfattr -h --restore=- 2>&1) && return
+	# The list may have a socket, which no tar has.
+	if errors=$(printf '%s\n' "$errors" | grep -v 'No such file or directory$'); then
 		printf '%s\n' "$errors" | tail -n 1
 		return 1
 	fi

@@ -21,12 +21,8 @@ free_mb() { df -Pm "$1" | awk 'NR == 2 { print $4 }'; }
 # phone, BusyBox's stat prints a time after January 2038 as a negative number.
 unwrap_times() { awk -v field="${1:-1}" '$field < 0 { $field = sprintf("%.0f", $field + 4294967296) } 1'; }
 
-# copy_kilobytes FOLDER: the disk that a copy needs. du is not enough, because BusyBox's cp and tar write the holes of
-# sparse files. A running service may delete a file that find has just listed.
-copy_kilobytes() {
-	find "$1/" -exec stat -c '%h %d:%i %s' {} + 2>/dev/null |
-		awk '$1 == 1 || !seen[$2]++ { blocks += int(($3 + 4095) / 4096) } END { printf "%.0f\n", 4 * blocks }'
-}
+# copy_kilobytes FOLDER: the disk that a copy needs. A running service may delete a file that du has just listed.
+copy_kilobytes() { du -sk "$1/" 2>/dev/null | cut -f 1; }
 
 reserve_folder() { printf '%s\n' "$(docker_root '')/cloudlet-reserve"; }
 

@@ -65,3 +65,14 @@ install_package() {
 		return 1
 	fi
 }
+
+# BusyBox's tar ends at a file that shrinks, and drops holes, extended attributes and large user ids.
+has_gnu_tar() { tar --version 2>/dev/null | grep -q GNU; }
+
+# Standard output may be a stream of data.
+need_gnu_tar() {
+	has_gnu_tar && return
+	install_package tar >&2 || exit
+	# The shell may remember where BusyBox has its tar.
+	hash -r
+}

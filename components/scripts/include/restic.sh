@@ -1,6 +1,7 @@
 # Reaches the places of copies with restic. copies_setup.sh writes the files that this needs.
 # shellcheck shell=sh
 . include/old_passwords.sh
+. include/changes.sh
 
 PLACE=$CLOUDLET_DIR/copies
 # A phone that has stopped making copies can still report those that it keeps.
@@ -18,6 +19,10 @@ NO_REPOSITORY=10
 LOCKED=11
 WRONG_PASSWORD=12
 KILLED=137
+# restic's exit code if it could not read each file.
+INCOMPLETE=3
+DAMAGED='a copy there is damaged'
+CANNOT_WRITE='it cannot write, because its disk is read-only, damaged or full'
 UNOPENABLE="the volume's folder there has a missing or damaged config or key; put a dot before the folder's name to start anew"
 
 password_file=$PLACE/password
@@ -29,16 +34,38 @@ ssh_options() {
 		"-o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15"
 }
 
-# ask REPOSITORY ARGUMENT...: restic, with our password and our SSH key
+# supervise <MESSAGES: passes them on, and ends with restic's status. The first line has its process id, and the last one
+# that status. restic retries a failed request for 15 minutes, with doubling waits. This ends it at the first wait of 20
+# seconds, which it announces within a minute.
+supervise() {
+	local status=1
+	local line pid
+	read -r pid || return
+	while IFS= read -r line; do
+		case $line in
+		'status '[0-9]*)
+			status=${line#* }
+			continue
+			;;
+		*'retrying after '[2-9][0-9].* | *'retrying after '[0-9]m[0-9]*) kill -9 "$pid" 2>/dev/null || true ;;
+		esac
+		printf '%s\n' "$line"
+	done
+	return "$status"
+}
+
+# ask REPOSITORY ARGUMENT...: restic, with our password and our SSH key. If $reads_volume is set, it follows no link in
+# the present folder.
 ask() {
 	local repository="$1"
+	local status=0
 	local limit
 	shift
 	case $1 in
-	backup | copy | forget | dump) limit=$((TRANSFER_SECONDS + kilobytes / SLOWEST_KB_PER_SECOND)) ;;
+	backup | copy | forget | dump | restore) limit=$((TRANSFER_SECONDS + kilobytes / SLOWEST_KB_PER_SECOND)) ;;
 	*) limit=$QUESTION_SECONDS ;;
 	esac
-	# With few small packs under way, restic reads steadily, so that volume.sh can see when a copy hangs.
+	# With few small packs under way, restic needs little memory, and reads steadily.
 	set -- restic --quiet --retry-lock 30s --repo "$repository" --password-file "$password_file" \
 		--pack-size 4 -o sftp.connections=2 -o s3.connections=2 \
 		--cache-dir "$PLACE/cache" -o "sftp.args=$(ssh_options)" "$@"
@@ -46,7 +73,14 @@ ask() {
 		set -- nice -n 10 "$@"
 	fi
 	# restic takes more memory with each core. After SIGTERM, it would still wait for a server that hangs.
-	TZ=UTC GOMAXPROCS=2 timeout -s KILL "$limit" "$@" </dev/null
+	# shellcheck disable=SC2016 # the inner shell expands it
+	set -- env TZ=UTC GOMAXPROCS=2 timeout -s KILL "$limit" sh -c 'echo $$ >&2; exec "$@"' sh "$@"
+	{
+		{
+			${reads_volume:+without_links} "$@" </dev/null 2>&1 >&5 5>&- || status=$?
+			printf '\nstatus %s\n' "$status"
+		} | supervise >&2
+	} 5>&1
 }
 
 # ask_with_any_password REPOSITORY ARGUMENT...: as ask, for reading. It does not change the password, which a lock or a
@@ -87,7 +121,7 @@ damage() {
 	id=$(printf '%s\n' "$1" | grep -E 'invalid data returned|ciphertext verification failed|too short' |
 		sed -n 's/.*failed to load snapshot \([0-9a-f][0-9a-f]*\).*/\1/p' | head -n 1)
 	[ -n "$id" ] || return 1
-	echo "a copy there is damaged; delete the file snapshots/$id* in that volume's folder there"
+	echo "$DAMAGED; delete the file snapshots/$id* in that volume's folder there"
 }
 
 # is_unopenable MESSAGES: whether a repository's config or key is missing or damaged. A wrong password has other words.
@@ -123,9 +157,11 @@ reason() {
 	"$LOCKED":*) echo "its copies are locked; the lock of a phone that died ends after 30 minutes" ;;
 	# restic tries a bucket again and again, until its time is over.
 	"$KILLED":*'dial tcp'*) echo "it does not answer" ;;
-	"$KILLED":*) echo "restic took too long, or was killed" ;;
 	"$WRONG_PASSWORD":*) echo "the password is wrong, because its copies have another one" ;;
-	*SSH_FX_FAILURE* | *'sftp: no space left'*) echo "its disk is full" ;;
+	*'sftp: no space left'*) echo "its disk is full" ;;
+	# SFTP has one code for most errors.
+	*SSH_FX_FAILURE*) echo "$CANNOT_WRITE" ;;
+	*'returned error'*'permission denied'*) echo "it does not let $PHONE read or write the volume's folder" ;;
 	*'no space left'* | *'No space left'*) echo "the disk of $PHONE is full" ;;
 	*'Connection refused'* | *'No route to host'* | *' unreachable'* | *'timed out'*) echo "it does not answer" ;;
 	*'unable to start the sftp session'*)
@@ -137,6 +173,8 @@ reason() {
 		fi
 		;;
 	*'connection lost'* | *'ssh command exited'*) echo "the connection broke" ;;
+	"$KILLED":*'returned error'*) printf '%s\n' "${words# }" ;;
+	"$KILLED":*) echo "restic took too long, or was killed" ;;
 	*) printf '%s\n' "${words# }" ;;
 	esac
 }
@@ -147,6 +185,9 @@ attempt() {
 	local messages
 	messages=$(ask "$@" 2>&1 >/dev/null) || status=$?
 	[ "$status" -ne 0 ] || return 0
+	if [ "$status" -eq "$INCOMPLETE" ] && [ -n "${reads_volume-}" ]; then
+		messages=$(printf '%s\n' "$messages" | grep -iEv "^$|$CHANGED_MEANWHILE|changed type|at least one source file") || return 0
+	fi
 	printf '%s\n' "$messages" | reason "$status"
 	return "$status"
 }
@@ -183,11 +224,14 @@ renew() {
 	attempt "$1" unlock
 }
 
-# parse_snapshots REPOSITORY <JSON: prints a line for each copy: time, phone, user:group, mode, snapshot, repository,
-# bytes, files, Unix time, the two numbers of its origin, machine, order, fingerprint. Older releases wrote fewer tags.
+# parse_snapshots REPOSITORY <JSON: prints a line for each backup: time, phone, user:group, mode, snapshot, repository,
+# bytes, files, Unix time, the two numbers of its origin, machine, order, fingerprint, pass, moment, and the volumes of
+# that moment with + between them. An unknown value is -.
+# A backup with a pass has two snapshots, CHANGES+FIRST_PASS. One alone is no backup. If $with_unused is set, such a
+# snapshot gets a line `unused SNAPSHOT`.
 # Phones have no jq, so this splits restic's JSON at its quotes: a value is two fields after its key.
 parse_snapshots() {
-	tr '{' '\n' | REPOSITORY=$1 awk -F '"' '
+	tr '{' '\n' | REPOSITORY=$1 awk -F '"' -v with_unused="${with_unused-}" '
 	# Days in a row get numbers in a row. The years begin in March here, so that a leap day is their last day.
 	function day_number(year, month, day) {
 		return int(365.25 * (year - (month + 0 < 3))) + int(30.6 * ((month + 9) % 12) + 0.5) + day
@@ -197,6 +241,27 @@ parse_snapshots() {
 		days = day_number(part[1], part[2], part[3]) - day_number(1970, 1, 1)
 		return sprintf("%.0f", ((days * 24 + part[4]) * 60 + part[5]) * 60 + part[6])
 	}
+	function tag(name, otherwise) { return name in tags ? tags[name] : otherwise }
+	function read_tags(at, is_last) {
+		owner = $at
+		mode = $(at + 2)
+		for (; at < NF && !is_last; at += 2) {
+			tags[substr($at, 1, index($at, "=") - 1)] = substr($at, index($at, "=") + 1)
+			is_last = $(at + 1) != ","
+		}
+	}
+	function note(id, origin) {
+		if ("first-pass" in tags) first_passes[tags["first-pass"]] = first_passes[tags["first-pass"]] " " id
+		if (owner !~ /^[0-9]+:[0-9]+$/) return
+		origin = tag("origin", "")
+		if (!sub(/-/, " ", origin)) origin = "- 0"
+		ids[++count] = id
+		passes[count] = tag("pass", "-")
+		starts[count] = time " " phone " " owner " " mode
+		ends[count] = ENVIRON["REPOSITORY"] " " tag("bytes", bytes) " " tag("files", "-") " " unix_time(time) " " \
+			origin " " tag("machine", "-") " " tag("order", unix_time(time)) " " tag("fingerprint", "-") " " \
+			passes[count] " " tag("moment", "-") " " tag("with", "-")
+	}
 	{
 		for (i = 2; i < NF; i++) {
 			is_key = $(i + 1) ~ /^:/
@@ -205,33 +270,30 @@ parse_snapshots() {
 				time = $(i + 2)
 				owner = ""
 				bytes = 0
-				files = machine = fingerprint = "-"
-				order = unix_time(time)
-				origin = "- 0"
+				split("", tags)
 			}
 			if ($i == "hostname") phone = $(i + 2)
-			if ($i == "tags") {
-				owner = $(i + 2)
-				mode = $(i + 4)
-				if ($(i + 6) ~ /^files=/) files = substr($(i + 6), 7)
-				if ($(i + 8) ~ /^origin=/) {
-					origin = substr($(i + 8), 8)
-					sub(/-/, " ", origin)
-					machine = substr($(i + 10), 9)
-				}
-				if ($(i + 12) ~ /^order=/) {
-					order = substr($(i + 12), 7)
-					fingerprint = substr($(i + 14), 13)
-				}
-			}
+			if ($i == "tags") read_tags(i + 2)
 			if ($i == "total_bytes_processed") {
 				bytes = $(i + 1)
 				gsub(/[^0-9]/, "", bytes)
 			}
-			if ($i == "id" && owner ~ /^[0-9]+:[0-9]+$/)
-				print time, phone, owner, mode, $(i + 2), ENVIRON["REPOSITORY"], bytes, files, unix_time(time), origin, machine,
-					order, fingerprint
+			if ($i == "id") note($(i + 2))
 		}
+	}
+	END {
+		for (n = 1; n <= count; n++) {
+			if (passes[n] == "-") {
+				print starts[n], ids[n], ends[n]
+			} else if (passes[n] in first_passes) {
+				split(first_passes[passes[n]], found, " ")
+				is_used[passes[n]]
+				print starts[n], ids[n] "+" found[1], ends[n]
+			} else if (with_unused) {
+				print "unused", ids[n]
+			}
+		}
+		if (with_unused) for (pass in first_passes) if (!(pass in is_used)) print "unused" first_passes[pass]
 	}'
 }
 
@@ -239,23 +301,35 @@ parse_snapshots() {
 # has an order: its Unix time, or more if it must exceed that of an existing copy (a Lamport timestamp).
 in_order() { awk 'NF { print ($1 == "unread" ? $1 : sprintf("%012.0f", $13)), $0 }' | sort "$@" | cut -d ' ' -f 2-; }
 
+# each_snapshot REPOSITORY: prints the JSON of the snapshots one by one, and restic's messages about damaged ones
+each_snapshot() {
+	local ids id answer
+	ids=$(ask_with_any_password "$1" list snapshots --no-lock 2>/dev/null) || return
+	for id in $ids; do
+		if ! answer=$(ask_with_any_password "$1" snapshots --no-lock --json "$id" 2>&1); then
+			damage "$answer" >/dev/null || return
+		fi
+		printf '%s\n' "$answer"
+	done
+}
+
 # snapshots REPOSITORY [PHONE]: prints its copies, the newest first. If some cannot be read, also `unread REASON`.
 snapshots() {
 	local status=0
-	local answer
+	local answer readable
 	# A phone that died may have left a lock.
-	answer=$(ask_with_any_password "$1" snapshots --no-lock --json ${2:+--host "$2"} 2>&1) || status=$?
-	case $status in
-	0) ;;
-	"$NO_REPOSITORY") return 0 ;;
-	*)
+	answer=$(ask_with_any_password "$1" snapshots --no-lock --json 2>&1) || status=$?
+	[ "$status" -ne "$NO_REPOSITORY" ] || return 0
+	if [ "$status" -ne 0 ]; then
 		echo "unread $(printf '%s\n' "$answer" | reason "$status")"
-		return
-		;;
-	esac
-	# restic skips a snapshot that it cannot load, and ends with 0.
-	case $answer in
-	*Ignoring* | *'could not load snapshots'*) echo "unread $(damage "$answer" || echo 'a copy there is damaged')" ;;
-	esac
-	printf '%s\n' "$answer" | parse_snapshots "$1" | in_order -r
+		# restic 0.20 lists nothing if one snapshot is damaged.
+		if ! damage "$answer" >/dev/null || ! readable=$(each_snapshot "$1"); then
+			return 0
+		fi
+		answer=$readable
+	elif contains "$answer" Ignoring || contains "$answer" 'could not load snapshots'; then
+		# Earlier versions skip a snapshot that they cannot load, and end with 0.
+		echo "unread $(damage "$answer" || echo "$DAMAGED")"
+	fi
+	printf '%s\n' "$answer" | parse_snapshots "$1" | awk -v phone="${2-}" 'phone == "" || $2 == phone' | in_order -r
 }

@@ -20,6 +20,17 @@ ORIGIN=cloudlet.origin
 # NEW_IMAGES, which is empty if nothing is known.
 IMAGES=cloudlet.images
 NEW_IMAGES=cloudlet.new.images
+# The image record's name in a tar. It is no argument or tag, because an image's name may contain a secret.
+# shellcheck disable=SC2034 # for capture.sh and staging.sh
+PACKED_IMAGES=.cloudlet.images
+# shellcheck disable=SC2034 # likewise
+TAR_BLOCK=512
+# This file is there while a new version is on trial with the volume, and has the Unix time at which that began.
+# shellcheck disable=SC2034 # for volume_update.sh and copies.sh
+TRIAL=cloudlet.trial
+# This file makes the scheduled backups look at once what is due.
+# shellcheck disable=SC2034 # likewise
+LOOK_NOW=/run/cloudlet-copies.look
 # This folder has the files that a mirror has replaced or removed; see set_aside_files.sh.
 REPLACED=cloudlet.set-aside
 # This file marks a volume that is in the store of a protected stack, and has the store's path.

@@ -40,7 +40,8 @@ class Snapshot:
     """One scheduled backup of a volume. ``time`` is restic's timestamp, and ``places`` the number
     of destinations that have it. ``files`` (a count) and ``machine`` are ``-`` if unknown. It
     ``is_behind`` if its data lacks that of an earlier backup. Once restored, it contains the
-    backups up to the Unix time ``as_of``."""
+    backups up to the Unix time ``as_of``. The ``volumes`` of its stack were to be saved at one
+    ``moment`` with it, whose name each of their backups has."""
 
     time: str
     maker: str
@@ -49,12 +50,15 @@ class Snapshot:
     machine: str
     is_behind: bool
     as_of: int
+    moment: str = ""
+    volumes: frozenset[str] = frozenset()
     places: int = 1
 
     @classmethod
     def parse(cls, line: str) -> Self:
         """Parses a line of ``read_copies.sh list``."""
-        time, maker, _, _, _, _, size, files, _, _, _, made_on, _, _, as_of, *marks = line.split()
+        time, maker, _, _, _, _, size, files, _, _, _, made_on, _, _, _, *rest = line.split()
+        moment, volumes, as_of, *marks = rest
         return cls(
             time=time,
             maker=maker,
@@ -63,6 +67,8 @@ class Snapshot:
             machine=made_on,
             is_behind=bool(marks),
             as_of=int(as_of),
+            moment=moment.strip("-"),
+            volumes=frozenset(() if volumes == "-" else volumes.split("+")),
         )
 
 
@@ -105,17 +111,27 @@ def machine(host_key: str) -> str:
 
 
 def declared(stacks: Iterable[StackSpec], phone: str) -> list[str]:
-    """Returns a line for each local volume: its name, and that of its repositories. Each phone has
-    a volume of its own for a global service."""
-    return sorted(
-        {
-            f"{mount.source} {mount.source}" + f"@{phone}" * service.mode.startswith("global")
-            for stack in stacks
-            for service in stack.services.values()
-            for mount in service.mounts
-            if mount.source in volumes_of(service) and is_local_data(mount)
-        }
+    """Returns a line for each local volume: its name, that of its repositories, and the stack with
+    whose other volumes it is saved. Each phone has a volume of its own for a global service."""
+    uses = sorted(
+        (mount.read_only, stack.name, mount.source, service.mode.startswith("global"))
+        for stack in stacks
+        for service in stack.services.values()
+        for mount in service.mounts
+        if mount.source in volumes_of(service) and is_local_data(mount)
     )
+    owners: dict[str, str] = {}
+    lines: set[str] = set()
+    for _, stack, volume, is_global in uses:
+        repository = f"{volume}@{phone}" if is_global else volume
+        lines.add(f"{volume} {repository} {owners.setdefault(volume, stack)}")
+    return sorted(lines)
+
+
+def peers(known_hosts: Iterable[str]) -> list[str]:
+    """Returns the SFTP address of each phone in these lines of a ``known_hosts`` file."""
+    patterns = (line.partition(" ")[0] for line in known_hosts)
+    return [f"sftp://{GUEST}@{re.sub(r'[][]', '', pattern)}" for pattern in patterns]
 
 
 def ssh_port(phone: PhoneConfig | Peer) -> int:

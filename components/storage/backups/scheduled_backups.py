@@ -21,7 +21,7 @@ from components.remote.ssh import COMMAND_TIMEOUT_SECONDS, Host
 from components.storage.volumes.on_phones import FILES
 
 from . import old_passwords
-from .backup_destinations import are_external, machine
+from .backup_destinations import are_external, machine, peers
 
 SETUP = "copies_setup.sh"
 # The longest delay before a backup that is due starts.
@@ -224,6 +224,7 @@ def _variables(props: _Props) -> dict[str, str]:
         "KEY": private_key(password, phone),
         "PUBLIC_KEYS": public_keys(password, props["phones"]),
         "KNOWN_HOSTS": "\n".join(props["known_hosts"]),
+        "PEERS": "\n".join(peers(props["known_hosts"])),
         **_scripts(),
     }
 

@@ -45,7 +45,8 @@ class VolumeListing:
 
 
 def listing(session: Session, volume: str, path: str, levels: int = ALL_LEVELS) -> VolumeListing:
-    """Lists the parent folders of ``path``, and the entries at most ``levels`` below it."""
+    """Lists the parent folders of ``path``, and the entries at most ``levels`` below it. ``volume``
+    may also be the absolute path of a folder on the phone."""
     steps = [".", *(f"./{step}" for step in (*parents(path), path) if step)]
     line = shell.command("list", volume, str(levels), *steps, root=True)
     printed = os.fsdecode(b"".join(streams.receive(session, line, shell.script(SCRIPT))))
@@ -152,15 +153,20 @@ def get(
     folder: str,
     files: Tree,
     read_again: Callable[[str], Iterable[bytes]],
+    *,
+    is_first_pass: bool = False,
 ) -> Generator[tuple[str, FileEntry, Iterable[bytes]]]:
     """Downloads ``files`` from a phone as a tar stream, and yields each path, entry and content.
 
     The tar's names are untrusted. A hard link has no content in the tar, so ``read_again`` is
-    called to read the already downloaded file that it links to.
+    called to read the already downloaded file that it links to. A first pass skips a file that
+    has gone, and may yield one that is torn.
     """
     awaited = {entry.origin: path for path, entry in files.items()}
     arrived: dict[str, str] = {}
     line, script = shell.command("get", folder, root=True), script_for(awaited)
+    if is_first_pass:
+        script = shell.assignments({"IS_FIRST_PASS": "yes"}) + script
     changed = f"{session.host.name}: a file changed during the copy"
     with closing(streams.receive(session, line, script)) as pieces:
         try:
@@ -173,13 +179,15 @@ def get(
                         content = read_again(arrived[member.linkname])
                     elif path and member.isreg() and (file := archive.extractfile(member)):
                         content = iter(partial(file.read, PIECE), b"")
+                    elif path and is_first_pass:
+                        continue
                     else:
                         raise PhoneError(changed)
                     yield path, replace(files[path], modified=max(0, int(member.mtime))), content
                     arrived[member.name] = path
         except tarfile.TarError:
             raise PhoneError(changed) from None
-    if awaited:
+    if awaited and not is_first_pass:
         raise PhoneError(changed)
 
 

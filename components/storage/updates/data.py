@@ -4,7 +4,6 @@ from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, replace
-from functools import partial
 
 from components.base.polling import Deadline, poll
 from components.base.sizes import format_size
@@ -32,7 +31,9 @@ SCRIPT = "volume_update.sh"
 MOUNT_TIMEOUT_SECONDS = 60.0
 # A phone that has just got its first snapshot becomes the standby within this time.
 PAIRING_TIMEOUT_SECONDS = 30.0
-_SPARE = SPARE_MB * 1024 * 1024
+_LINKED = "linked"
+_KB = 1024
+_SPARE = SPARE_MB * 1024 * _KB
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -162,13 +163,13 @@ def _check_room(hosts: Mapping[str, Host], stack: str, places: DataLocations) ->
     needed, free = Counter[str](), dict[str, int]()
     stored, free_in_store = 0, 0
     for volume, home in places.homes.items():
-        room = replacing.room(hosts[home], volume)
-        size, free[home] = room.used, room.disk
-        needed[home] += size
+        free[home] = _free_disk(hosts[home])
+        needed[home] += int(_run(hosts[home], "needs", volume)) * _KB
         if volume in places.in_stores:
+            room = replacing.room(hosts[home], volume)
             # The rollback copies the new version's data out of the store, and the old data into it.
-            needed[home] += size
-            stored, free_in_store = stored + size, room.beside
+            needed[home] += room.used
+            stored, free_in_store = stored + room.used, room.beside
     for home, size in needed.items():
         if size + _SPARE > free[home]:
             raise UpdateError(
@@ -221,14 +222,26 @@ def cancel_rollback(hosts: Mapping[str, Host], update: Update, places: DataLocat
             return False
     for _, name, host in copies:
         drop(host, name)
+    # A copy that was only begun has no holder.
+    for volume, home in places.homes.items():
+        drop(hosts[home], copy_name(volume, update.undone))
     return True
 
 
+def prepare(host: Host, volume: str, name: str, stack: str, purpose: Purpose) -> None:
+    """Begins :func:`keep` while the volume's services run."""
+    _run(host, "prepare", volume, name, stack, purpose.value)
+
+
 def keep(host: Host, volume: str, name: str, stack: str, purpose: Purpose) -> None:
-    """Copies the volume into the backup volume ``name``. Any copy but the one before an update uses
-    hard links, because the volume's files are about to be replaced."""
-    link = purpose is not Purpose.BEFORE_UPDATE
-    _run(host, "keep", volume, name, stack, purpose.value, *["link"] * link)
+    """Copies the volume into the backup volume ``name``. The phone makes no scheduled backup of a
+    volume from its pre-update backup until :func:`end_trial`."""
+    _run(host, "keep", volume, name, stack, purpose.value)
+
+
+def end_trial(host: Host, volumes: Collection[str]) -> None:
+    """Lets the phone back these volumes up again, and at once if a rollback has replaced them."""
+    _run(host, "end", *volumes)
 
 
 def free_disk(host: Host, volumes: Collection[str]) -> None:
@@ -237,9 +250,13 @@ def free_disk(host: Host, volumes: Collection[str]) -> None:
     _run(host, "free", *volumes)
 
 
-def is_full(host: Host, volume: str) -> bool:
+def is_full(host: Host) -> bool:
     """Returns whether the phone's disk lacks the room that an update leaves for the services."""
-    return replacing.room(host, volume).disk < _SPARE
+    return _free_disk(host) < _SPARE
+
+
+def _free_disk(host: Host) -> int:
+    return int(_run(host, "room")) * _KB
 
 
 def kept_copies(hosts: Mapping[str, Host]) -> list[KeptCopy]:
@@ -252,29 +269,41 @@ def kept_copies(hosts: Mapping[str, Host]) -> list[KeptCopy]:
     ]
 
 
-def put_back(name: str, source: Host, volume: str, stack: str, home: Host, mark: str) -> bool:
-    """Replaces the volume's files on the phone ``home`` with those of the backup volume ``name``.
-    The old files are kept in a volume named after ``mark``, the rollback's Unix time. The caller
-    checks the disk space, and stops the services. Returns False if it had to use hard links."""
-    target = VolumeReplacement(
+def rolled_back(volume: str, stack: str, home: Host, mark: str) -> VolumeReplacement:
+    """Returns the replacement of a volume in the rollback with the Unix time ``mark``."""
+    return VolumeReplacement(
         volume=volume,
         stack=stack,
         host=home,
         generation=on_phones.next_generation(),
         kept_as=copy_name(volume, int(mark)),
     )
-    link = False
-    if source.name == home.name:
-        # A failed migration may have filled the disk, and the old version needs room, too.
-        room = replacing.room(home, name)
-        link = room.disk < 2 * room.used + _SPARE
-        stage = partial(replacing.stage_copy, home, name, volume, link=link)
-    else:
-        stage = partial(replacing.stage_from, source, name, target)
+
+
+def put_back(
+    name: str, source: Host, target: VolumeReplacement, echo: Callable[[str], None]
+) -> bool:
+    """Replaces the target's files with those of the backup volume ``name``. The caller checks the
+    disk space, and stops the services. Returns False if the volume shares the backup's files,
+    because a failed migration has filled the disk."""
+    printed: list[str] = []
+
+    def stage() -> None:
+        if source.name == target.host.name:
+            printed.extend(_run(source, "back", name, target.volume, target.kept_as).split())
+        else:
+            replacing.stage_from(source, name, target)
+
     # No output here: the update lists the set-aside copies when it ends.
     replacing.replace([target], stage, lambda _: None)
+    for deleted in (word for word in printed if word != _LINKED):
+        echo(f"{source.name} had no room to keep the earlier copy {deleted}")
+    return _LINKED not in printed
+
+
+def mark(home: Host, volume: str, mark: str) -> None:
+    """Leaves the rollback's time with the volume, for :func:`await_standby`."""
     _run(home, "mark", volume, mark)
-    return not link
 
 
 def await_standby(

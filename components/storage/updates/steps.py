@@ -72,7 +72,7 @@ class Lab(Protocol):
         """Writes the update into the stack's journal, atomically and durably."""
 
     def close(self) -> None:
-        """Deletes the journal, because the update has ended."""
+        """Deletes the journal, because the update has ended. Scheduled backups go on."""
 
     def locate(self, volumes: Collection[str]) -> DataLocations:
         """Locates the volumes. Fails unless exactly one reachable phone serves each."""
@@ -81,9 +81,12 @@ class Lab(Protocol):
     def stop(self) -> None:
         """Stops the stack's services, and all others that mount the update's volumes."""
 
+    def prepare(self, volume: str, name: str, phone: str, purpose: Purpose) -> None:
+        """Begins :meth:`keep` while the services run, so that only their changes remain."""
+
     def keep(self, volume: str, name: str, phone: str, purpose: Purpose) -> None:
         """Copies a volume into the backup volume ``name``. Except before an update, the volume's
-        files are about to be replaced, so the copy may use hard links."""
+        files are about to be replaced, so the copy may share them."""
 
     def kept(self, purpose: Purpose) -> Collection[tuple[str, str]]:
         """Returns name and phone of the stack's copies with this purpose, on reachable phones."""
@@ -99,8 +102,8 @@ class Lab(Protocol):
     def await_standby(self, volumes: Collection[str], home: str, mark: str) -> None:
         """Waits until no standby phone can take over with data from before the rollback."""
 
-    def is_full(self, volume: str, phone: str) -> bool:
-        """Returns whether the disk of the volume's phone has no room for its services."""
+    def is_full(self, phone: str) -> bool:
+        """Returns whether the phone's disk has no room for its services."""
         ...
 
     def drop(self, name: str, phone: str) -> None:
@@ -157,15 +160,24 @@ def sources(update: Update, places: DataLocations) -> dict[str, str] | None:
 
 
 def back_up(update: Update, lab: Lab) -> None:
-    """Stops the stack, copies its volumes, and records the stage TRYING. After an error, call
-    :func:`roll_back` with the update that was last recorded."""
-    lab.record(update)
-    lab.stop()
-    update = replace(update, copies=lab.locate(update.volumes).homes)
+    """Copies the stack's volumes, stops it for their last changes, and records the stage TRYING.
+    After an error, call :func:`roll_back` with the update that was last recorded."""
+    prepared = lab.locate(update.volumes).homes
     # A rollback must find a copy that a killed run has left incomplete.
+    update = replace(update, copies=prepared)
     lab.record(update)
-    for volume, home in update.copies.items():
+    for volume, home in prepared.items():
         lab.echo(f"copying {volume} on {home}")
+        lab.prepare(volume, copy_name(volume, update.began), home, Purpose.BEFORE_UPDATE)
+    lab.stop()
+    homes = lab.locate(update.volumes).homes
+    if homes != prepared:
+        # A standby has taken over meanwhile.
+        _drop_backups(update, [name for name in homes if homes[name] != prepared[name]], lab)
+        update = replace(update, copies=homes)
+        lab.record(update)
+    for volume, home in homes.items():
+        lab.echo(f"adding the last changes of {volume}")
         lab.keep(volume, copy_name(volume, update.began), home, Purpose.BEFORE_UPDATE)
     lab.record(replace(update, stage=Stage.TRYING))
 
@@ -201,6 +213,12 @@ def _keep_new_version(update: Update, lab: Lab) -> Rollback:
 
 
 def _restore(update: Update, lab: Lab) -> Update:
+    # A failed version must stop at once, because it may be filling the disk.
+    if update.is_undo:
+        # This only saves time. The steps after the stop report what is wrong.
+        with suppress(CloudletError):
+            for volume, home in lab.locate(update.volumes).homes.items():
+                lab.prepare(volume, copy_name(volume, update.undone), home, Purpose.UNDONE_UPDATE)
     lab.stop()
     places = lab.locate(update.volumes)
     source_phones = sources(update, places)
@@ -268,7 +286,7 @@ def _set_aside(update: Update, volume: str, lab: Lab, *, may_drop: bool) -> str:
     if not may_drop:
         return f"{lacks} {stores.kept_as(name, phone)}"
     with suppress(CloudletError):
-        if lab.is_full(volume, phone):
+        if lab.is_full(phone):
             lab.drop(name, phone)
             return f"{lacks} {phone} has no room to keep them"
     return f"{lacks} {phone} keeps them in {name}, until another version fails"

@@ -53,6 +53,11 @@ class SwarmLab:
     def close(self) -> None:
         with self.site.manager() as manager:
             journal.delete(manager, self.journal)
+        update = self.journal.update
+        for phone in {*update.copies.values(), *update.set_aside.values()} & self.site.hosts.keys():
+            # The phone ends a trial by itself after two hours.
+            with suppress(PhoneError):
+                data.end_trial(self.site.hosts[phone], update.volumes)
 
     def check_owner(self) -> None:
         """Raises SupersededError if a later run has taken the update over."""
@@ -76,6 +81,10 @@ class SwarmLab:
         with self.site.manager() as manager:
             services.stop(manager, self.journal)
 
+    def prepare(self, volume: str, name: str, phone: str, purpose: Purpose) -> None:
+        self.check_owner()
+        data.prepare(self.site.hosts[phone], volume, name, self.journal.stack, purpose)
+
     def keep(self, volume: str, name: str, phone: str, purpose: Purpose) -> None:
         self.check_owner()
         data.keep(self.site.hosts[phone], volume, name, self.journal.stack, purpose)
@@ -90,14 +99,17 @@ class SwarmLab:
     def put_back(self, name: str, source: str, volume: str, home: str, mark: str) -> bool:
         self.check_owner()
         hosts = self.site.hosts
-        return data.put_back(name, hosts[source], volume, self.journal.stack, hosts[home], mark)
+        target = data.rolled_back(volume, self.journal.stack, hosts[home], mark)
+        is_intact = data.put_back(name, hosts[source], target, self.echo)
+        data.mark(hosts[home], volume, mark)
+        return is_intact
 
     def await_standby(self, volumes: Collection[str], home: str, mark: str) -> None:
         marks = dict.fromkeys(volumes, mark)
         data.await_standby(self.site.hosts, self.journal.stack, home, marks, self.site.echo)
 
-    def is_full(self, volume: str, phone: str) -> bool:
-        return phone in self.site.hosts and data.is_full(self.site.hosts[phone], volume)
+    def is_full(self, phone: str) -> bool:
+        return phone in self.site.hosts and data.is_full(self.site.hosts[phone])
 
     def drop(self, name: str, phone: str) -> None:
         data.drop(self.site.hosts[phone], name)

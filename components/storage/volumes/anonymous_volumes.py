@@ -3,7 +3,6 @@
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping
 from http import HTTPStatus
-from itertools import chain
 from typing import Any
 
 from components.base.retries import attempts
@@ -11,9 +10,9 @@ from components.compose.identifiers import LEAVES_VOLUME_LABEL, NAMESPACE_LABEL
 from components.compose.report import one_line
 from components.compose.storage import leaves_volume
 from components.project.hints import hint
-from components.remote import host_cache, shell, streams
+from components.remote import host_cache
 from components.remote.engine_api import Engine, engine, suppress_status
-from components.remote.ssh import Host, PhoneError, connect
+from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import inspect_service, name_of, nodes_by_id, update_spec
 from components.remote.swarm_objects import ServiceSpec
 from components.services.specs.disk_marks import mounts_of
@@ -191,15 +190,8 @@ def _copy(
     def stage() -> None:
         if source is target.host and MOVED not in target.volume:
             replacing.stage_copy(source, data.volume, target.volume)
-            return
-        owner, mode, *_ = on_phones.run(
-            source, on_phones.FILES, "look", data.volume, seconds=on_phones.FILES_SECONDS
-        ).split()
-        script = shell.script(on_phones.FILES)
-        unpack = shell.command_for_data(script, "unpack", target.volume, target.stack, owner, mode)
-        with connect(source) as reader, connect(target.host) as writer:
-            pieces = streams.receive(reader, shell.command("take", data.volume, root=True), script)
-            streams.send(writer, unpack, chain([script.encode()], pieces))
+        else:
+            replacing.stage_from(source, data.volume, target)
 
     record = image_records.read_text(target.host, target.volume)
     replacing.replace([target], stage, echo)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, TypedDict
 
@@ -13,6 +14,7 @@ from components.project.hints import hint
 from components.remote.engine_api import REQUEST_TIMEOUT_SECONDS, engine
 from components.remote.parallel import map_all, query_all, query_reachable
 from components.remote.ssh import Host, PhoneError, UnreachableError
+from components.storage.backups import moments
 from components.storage.backups.backup_destinations import (
     READ_SCRIPT,
     Snapshot,
@@ -331,7 +333,8 @@ def _with_scheduled_copies(
     is_any_phone_off = any(phone not in scan.inventories for phone in scan.nodes)
     is_any_phone_gone = any(scan.is_gone(phone) for phone in hosts)
 
-    archived = list(scan.archived)
+    newest: dict[str, Snapshot] = {}
+    reader_of: dict[str, Host] = {}
     unreadable = dict(scan.unreadable)
     for volume in volumes:
         may_have_had_data = bool(scan.stored.homes.get(volume)) or is_any_phone_gone
@@ -341,17 +344,37 @@ def _with_scheduled_copies(
         if not may_be_in_lab and not away:
             continue
         if readers:
-            reader = _best_reader(keepers[volume] or readers, scan)
+            reader_of[volume] = hosts[_best_reader(keepers[volume] or readers, scan)]
+            task = "newest" if may_be_in_lab else "newest_away"
             try:
-                if backup := newest_scheduled(hosts, reader, volume, only_away=not may_be_in_lab):
-                    archived.append(backup)
+                if backups := _scheduled(reader_of[volume], task, volume):
+                    newest[volume] = backups[0]
             except PhoneError as error:
                 unreadable[volume] = str(error)
         elif may_have_had_data:
             unreadable[volume] = (
                 f"Scheduled backups of {volume} may exist, but no phone can read them yet"
             )
-    return replace(scan, archived=archived, unreadable=unreadable)
+    chosen = _of_one_moment(newest, reader_of)
+    archived = [_as_copy(hosts, volume, backup) for volume, backup in chosen.items()]
+    return replace(scan, archived=[*scan.archived, *archived], unreadable=unreadable)
+
+
+def _of_one_moment(
+    newest: Mapping[str, Snapshot], reader_of: Mapping[str, Host]
+) -> dict[str, Snapshot]:
+    """Goes back to backups that fit together, if a phone died between those of one moment. `status`
+    then offers the newer one."""
+    listed: dict[str, list[Snapshot]] = {}
+    for volume in moments.misfits(newest):
+        listed[volume] = [newest[volume]]
+        # Without the list, the newest backup is the only one that is known.
+        with suppress(PhoneError):
+            backups = _scheduled(reader_of[volume], "list", volume)
+            listed[volume] += [
+                backup for backup in backups if not backup.is_behind and backup != newest[volume]
+            ]
+    return {**newest, **moments.choose(listed, listed)}
 
 
 def _phones_with_docker(scan: VolumeScan) -> list[str]:
@@ -392,11 +415,17 @@ def newest_scheduled(
     """Returns the volume's newest scheduled backup, optionally only from the phone ``maker``, or
     only outside the lab. Raises PhoneError if the phone ``asked`` finds none, and cannot read some
     restic repository."""
-    task, seconds = "newest_away" if only_away else "newest", on_phones.FILES_SECONDS
-    printed = on_phones.run(hosts[asked], READ_SCRIPT, task, volume, maker, seconds=seconds)
-    if not printed.strip():
-        return None
-    snapshot = Snapshot.parse(printed.splitlines()[0])
+    backups = _scheduled(hosts[asked], "newest_away" if only_away else "newest", volume, maker)
+    return _as_copy(hosts, volume, backups[0]) if backups else None
+
+
+def _scheduled(reader: Host, task: str, volume: str, maker: str = "") -> list[Snapshot]:
+    seconds = on_phones.FILES_SECONDS
+    lines = on_phones.run(reader, READ_SCRIPT, task, volume, maker, seconds=seconds).splitlines()
+    return [Snapshot.parse(line) for line in lines if line and not line.startswith("unread ")]
+
+
+def _as_copy(hosts: Mapping[str, Host], volume: str, snapshot: Snapshot) -> Copy:
     key = hosts[snapshot.maker].host_key if snapshot.maker in hosts else ""
     return Copy(
         volume=volume,

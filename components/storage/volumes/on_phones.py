@@ -98,11 +98,9 @@ def revive(host: Host, name: str, volume: str, stack: str) -> str:
     return run(host, HOME, "revive", name, volume, stack, seconds=FILES_SECONDS).strip()
 
 
-def checksum(host: Host, volume: str, *, unpacked: bool = False) -> str:
-    """Returns a checksum of the volume's contents, names, owners and modes. With ``unpacked``, it
-    covers the files that ``volume.sh unpack`` has staged."""
-    which = ["unpacked"] if unpacked else []
-    words = run(host, HOME, "checksum", volume, *which, seconds=FILES_SECONDS).split()
+def checksum(host: Host, volume: str) -> str:
+    """Returns a checksum of the volume's contents, names, owners and modes."""
+    words = run(host, HOME, "checksum", volume, seconds=FILES_SECONDS).split()
     if words[0] != "complete":
         raise PhoneError(f"{host.name} cannot read all files of {volume}; check the phone's disk")
     return words[1]

@@ -8,16 +8,14 @@ its old files or all its new ones, and after any interruption the caller can sta
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from itertools import chain
 from typing import Protocol
 
 from components.base.sizes import format_size
 from components.project.hints import hint
-from components.remote import shell, streams
-from components.remote.ssh import Host, PhoneError, connect
+from components.remote.ssh import Host, PhoneError
 from components.storage.failover import stores
 
-from . import on_phones
+from . import capture, on_phones
 
 SCRIPT = "volume_replace.sh"
 # Disk reserved for Docker and the services. They do not share a failover store's space.
@@ -76,13 +74,15 @@ def replace(
     writers: Writers | None = None,
     *,
     stops_first: bool = False,
+    prepare: Callable[[], object] = lambda: None,
     resumes: bool = False,
 ) -> None:
     """Replaces the volumes' contents with the files that the callback ``stage`` writes.
 
-    The ``writers`` keep running during ``stage``, except with ``stops_first``. Without writers, the
-    caller must stop the services; the phone refuses to replace a volume in use. With ``resumes``,
-    files staged by an interrupted run stay, and each ``size`` must count only the missing files.
+    The ``writers`` keep running during ``stage``, except with ``stops_first``. They always run
+    during ``prepare``, which comes first. Without writers, the caller must stop the services; the
+    phone refuses to replace a volume in use. With ``resumes``, files staged by an interrupted run
+    stay, and each ``size`` must count only the missing files.
 
     Raises:
         PhoneError: a step has failed. No data is lost, but the writers may be stopped.
@@ -92,9 +92,10 @@ def replace(
     for replacement in discarded:
         abandon(replacement.host, replacement.volume, echo)
     check_room(replacements)
-    if writers and stops_first:
-        writers.stop()
     try:
+        prepare()
+        if writers and stops_first:
+            writers.stop()
         stage()
     except Exception:
         with suppress(PhoneError):
@@ -136,27 +137,15 @@ def room(host: Host, volume: str) -> Room:
     return Room(used=used, beside=beside, disk=disk, is_in_store=in_store == "yes")
 
 
-def stage_copy(host: Host, name: str, volume: str, *, link: bool = False) -> None:
-    """Copies the volume ``name`` next to the files of ``volume``, to replace them later. With
-    ``link``, it makes hard links to save disk space. A service's writes would then change both
-    volumes, so ``name`` must be deleted before a service starts."""
-    _run(host, "stage", name, volume, *["link"] * link)
+def stage_copy(host: Host, name: str, volume: str) -> None:
+    """Copies the unused volume ``name`` next to the files of ``volume``, to replace them later."""
+    _run(host, "stage", name, volume)
 
 
 def stage_from(source: Host, name: str, target: VolumeReplacement) -> None:
-    """Works like :func:`stage_copy` for an unused volume ``name`` on the phone ``source``. Raises
-    PhoneError if the copy's checksum differs."""
-    look = on_phones.run(source, on_phones.FILES, "look", name, seconds=on_phones.FILES_SECONDS)
-    owner, mode, _, *images = look.split()
-    script = shell.script(on_phones.FILES, {"ENCODED_IMAGES": "".join(images)})
-    unpack = shell.command_for_data(script, "unpack", target.volume, target.stack, owner, mode)
-    with connect(source) as reader, connect(target.host) as writer:
-        take = shell.command("take", name, root=True)
-        pieces = streams.receive(reader, take, shell.script(on_phones.FILES))
-        streams.send(writer, unpack, chain([script.encode()], pieces))
-    staged = on_phones.checksum(target.host, target.volume, unpacked=True)
-    if staged != on_phones.checksum(source, name):
-        raise PhoneError(f"{name}: the checksums on the two phones differ")
+    """Works like :func:`stage_copy` for a volume ``name`` on the phone ``source``."""
+    with capture.sending(source, name, target.host, target.volume, target.stack) as finish:
+        finish()
 
 
 def stage_empty(host: Host, volume: str) -> None:

@@ -10,7 +10,7 @@ from itertools import chain, groupby
 import pytest
 import yaml
 
-from tests.support.lab.harness import KINDS, NAME, ROOT, Lab
+from tests.support.lab.harness import KINDS, NAME, ROOT, Lab, wait_for
 
 KEEP = "CLOUDLET_KEEP_LAB"
 SHUFFLE = "CLOUDLET_SHUFFLE"
@@ -72,6 +72,7 @@ def _clean_up(lab, configuration):
         return
     lab.config.write_bytes(configuration)
     lab.up().ok()
+    _await_due_backups(lab)
     lab.operations("status", "--check").ok()
 
 
@@ -161,3 +162,13 @@ def _identity(folder):
     """Changes with the folder's conftest.py, which says what is deployed."""
     code = (folder / "conftest.py").read_bytes() if _is_shared(folder) else b""
     return hashlib.sha256(os.fsencode(folder) + code).hexdigest()
+
+
+def _await_due_backups(lab):
+    """A replaced phone has no backups. The others would make new ones only within five minutes."""
+    listing = "ls /var/lib/cloudlet/copies/due 2>/dev/null || true"
+    due = [phone for phone in lab.value("phones") if lab.on(phone, listing)]
+    for phone in due:
+        lab.on(phone, "touch /run/cloudlet-copies.look")
+    if due:
+        wait_for(lambda: _is_healthy(lab), 90, pause=3)

@@ -139,7 +139,7 @@ def run_everywhere(lab):
     lab.describe("logs", mode="global")
     lab.type("make up")
     for name, machine in lab.machines.items():
-        machine.fake.write(f"{PLACE}/declared", f"app_logs app_logs@{name}\n")
+        machine.fake.write(f"{PLACE}/declared", f"app_logs app_logs@{name} app\n")
         lab.add_rows(4, "app_logs", name)
         back_up(lab, name)
 

@@ -229,12 +229,12 @@ def test_unnamed_data_replaces_a_volume_that_had_files(lab):
 
 @pytest.mark.parametrize(
     ("program", "advice"),
-    [("cp", "check that the disk or store is not full"), ("ls", "check the phone's disk")],
+    [("tar", "check that the disk or store is not full"), ("ls", "check the phone's disk")],
 )
 def test_a_copy_comes_back_once_the_disk_works_again(lab, program, advice):
     lab.add_rows(2, name := "app_data.moved-20260101-000000", "b")
     phone = lab.machines["b"].fake
-    phone.program(program, "exit 1")
+    phone.program(program, '[ "$1" = --version ] && echo GNU')
     line = f"make restore VOLUMES={name}"
     assert advice in lab.refuses(line)
     assert rows_in(lab.files(phone="b")) == 5

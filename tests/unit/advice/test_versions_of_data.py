@@ -139,7 +139,7 @@ def test_a_full_phone_is_updated_with_a_file_as_its_way_back(lab):
 @pytest.mark.parametrize(("choice", "result"), [("ends it", OLD), ("cancels it", NEW)])
 def test_an_interrupted_rollback_is_ended_or_cancelled(lab, choice, result):
     update(lab)
-    lab.machines["b"].fails = "stage"
+    lab.machines["b"].fails = "back"
     lab.follow(lab.refuses("make update APP=app UNDO=1"), f"`` {choice}")
     assert (state(lab), lab.all_rows()[-1]) == (result, 8)
 

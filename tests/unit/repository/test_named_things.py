@@ -25,7 +25,7 @@ FOREIGN = {
     *("--log-console", "--use-file", "--no-fail", "--no-reverse", "--ctstate", "--mark", "--syn"),
     *("logins.ghcr.io.password", "previousSecrets.notes.DB_PASSWORD.1", "--continue-on-error"),
     *("previousSecrets.backupPassword.1", "SSL_CERT_FILE"),
-    *("--privileged", "--host", "--hard", "--no-edit", "--network", "STACK_NAME"),
+    *("--filter", "--privileged", "--host", "--hard", "--no-edit", "--network", "STACK_NAME"),
 }
 # The flags after one of these words are that program's.
 OTHER_COMMAND = r"\b(docker|pulumi|pip|caddy|systemctl|nmcli|mount|psql)( [a-z…-]+){0,6} --.*"

@@ -53,7 +53,7 @@ IN_PYTHON = {
         locked_images._has_image one_time.has_ended_well data.kept_copies""",
     "the last known value stays": """
         condition._login_drift disks._query_phones carry_over.running_images
-        image.is_digest_deleted password_changes.read""",
+        image.is_digest_deleted password_changes.read inventory._of_one_moment""",
     "it has another source": """
         release._git
         version.of_checkout folder_notes._load sent_images._is_on_same_network""",
@@ -73,12 +73,12 @@ IN_SHELL = {
         engine.has_networks_of_old_swarm repair.majority_stays confine_tunnels.confine
         drain_phones.others_for drain_phones.phones exchange_names.check_swarm
         renew_certificate.leads renew_certificate.remove watchdog.is_down
-        watchdog.restart_if_clock_was_behind watchdog.restart_if_stuck volume.is_paused
-        volume.may_be_paused survey.space duplicate.refuse_used overlays.find_task_namespaces""",
+        watchdog.restart_if_clock_was_behind watchdog.restart_if_stuck pauses.is_paused
+        pauses.may_be_paused survey.space duplicate.refuse_used overlays.find_task_namespaces""",
     "the next step checks the result": """
         images.remove stores.delete volume_home.revive renew_certificate.share
         floating_address.hold""",
-    "the next round asks again": "copies.visit renew_certificate.stop_lego",
+    "the next round asks again": "copies.visit copies.is_stack_due renew_certificate.stop_lego",
     "it has another source": "duplicate.volumes_folder preflight.main inventory.list_records",
     "only leftovers without data stay": "restore.remove_registry restore.remove_swarm_leftovers",
     "`status` learns from the survey that Docker does not answer": "tasks.report",

@@ -2,12 +2,15 @@
 
 import io
 import os
+import socket
 import struct
 import tarfile
+from contextlib import chdir
 
 import pytest
 
 from components.remote import shell
+from tests.support import captures
 from tests.support.fake_phone import SHELLS, FakePhone, calling
 from tests.support.needed_programs import needed
 
@@ -69,42 +72,57 @@ def unpack(phone, tar):
     return phone.takes(tar, "volume.sh", "unpack", "new", "app", OWNER, "755")
 
 
-@pytest.mark.parametrize("containers", [(), ("one",)], ids=["idle", "paused"])
-def test_a_backup_or_a_move_carries_them(phone, containers):
+def test_a_backup_or_a_move_carries_them(phone):
+    captures.send(phone, "data", "new")
+    assert attributes_in(phone.root / VOLUMES / "new/cloudlet.new") == ATTRIBUTES
+
+
+def test_a_changed_file_inherits_no_acl_that_it_did_not_have(phone):
+    folder = phone.root / VOLUMES / "data/_data"
+    (folder / "deep/plain").touch()
+    os.setxattr(folder / "deep", "system.posix_acl_default", ACL)
+    captures.send(phone, "data", "new", lambda: (folder / "deep/plain").write_text("changed"))
+    copy = phone.root / VOLUMES / "new/cloudlet.new"
+    assert captures.described(copy) == captures.described(folder)
+
+
+def test_a_backup_in_one_tar_carries_them_and_restores_without_its_sockets(phone):
+    folder = phone.root / VOLUMES / "data/_data"
+    with chdir(folder), socket.socket(socket.AF_UNIX) as server:
+        server.bind("deep/app.sock")
+    os.setxattr(folder / "deep/app.sock", "system.posix_acl_access", ACL)
     phone.write(f"{VOLUMES}/data/cloudlet.images", "record")
-    taken = phone.takes(b"", "volume.sh", "take", "data", *containers, WITH_IMAGES="yes")
+    taken = phone.takes(b"", "volume.sh", "whole", "data")
     done = unpack(phone, taken.stdout)
     assert (taken.returncode, done.returncode) == (0, 0), taken.stderr + done.stderr
     assert attributes_in(phone.root / VOLUMES / "new/cloudlet.new") == ATTRIBUTES
     assert phone.read(f"{VOLUMES}/new/cloudlet.new.images") == "record"
 
 
-@pytest.mark.parametrize("how", ["", "link"])
-def test_an_update_and_its_rollback_carry_them(phone, how):
-    phone.succeeds("volume_update.sh", "keep", "data", "old", "app", "update", how)
-    phone.succeeds("volume_replace.sh", "stage", "old", "data", how)
+@pytest.mark.parametrize("purpose", ["before-update", "failed-update"])
+def test_an_update_and_its_rollback_carry_them(phone, purpose):
+    phone.succeeds("volume_update.sh", "keep", "data", "old", "app", purpose)
+    phone.succeeds("volume_update.sh", "back", "old", "data", "none")
     assert attributes_in(phone.root / VOLUMES / "data/cloudlet.new") == ATTRIBUTES
 
 
 def test_attributes_that_cannot_be_read_fail_the_copy(phone):
     fail_to_read(phone, "deep: I/O error")
-    assert "deep: I/O error" in phone.fails("volume.sh", "take", "data", "one")
-    assert "docker unpause one" in phone.asked()
-    assert "deep: I/O error" in phone.fails("volume_update.sh", "keep", "data", "old", "app", "x")
+    assert "deep: I/O error" in phone.fails("volume.sh", "whole", "data")
 
 
 def test_a_file_system_without_attributes_has_none_to_lose(phone):
     fail_to_read(phone, ".: Not supported")
-    phone.succeeds("volume.sh", "take", "data")
+    phone.succeeds("volume.sh", "whole", "data")
 
 
 def test_the_getfattr_of_busybox_does_not_end_the_backups(phone):
     phone.program("getfattr", 'echo "getfattr: unrecognized option: $1" >&2; exit 1')
-    phone.succeeds("volume.sh", "take", "data")
+    phone.succeeds("volume.sh", "whole", "data")
 
 
 def test_a_phone_that_cannot_store_them_refuses_the_files(phone):
-    tar = phone.takes(b"", "volume.sh", "take", "data").stdout
+    tar = phone.takes(b"", "volume.sh", "whole", "data").stdout
     phone.program("setfattr", 'echo "setfattr: deep: Not supported" >&2; exit 1')
     assert b"extended attributes: setfattr: deep: Not supported" in unpack(phone, tar).stderr
     assert not (phone.root / VOLUMES / "new/cloudlet.new").exists()
@@ -126,7 +144,7 @@ def test_the_engine_step_installs_the_programs_or_says_what_is_lost(tmp_path):
     phone = FakePhone(tmp_path, "busybox")
     phone.program("getfattr", "exit 127")
     phone.program("apk", '[ "$1" != add ]')
-    assert "drop extended attributes" in phone.succeeds("engine.sh", "cloudlet")
+    assert "cannot restore the extended attributes" in phone.succeeds("engine.sh", "cloudlet")
     assert any(call[:2] == ["apk", "add"] and call[-1] == "attr" for call in phone.calls())
 
 
@@ -135,8 +153,6 @@ def test_data_that_is_set_aside_from_a_store_keeps_its_attributes(phone):
         f"DOCKER=/{VOLUMES} IMAGE=/var/lib/shop.btrfs STACK=shop\n"
         f"set_aside data /{VOLUMES}/data/_data"
     )
-    # As BusyBox's does, this cp drops them.
-    phone.program("cp", 'exec /bin/cp -R "$2" "$3"')
     done = phone.sh(phone.text(calling(shell.script("stores.sh"), commands)))
     assert done.returncode == 0, done.stderr
     assert attributes_in(phone.root / VOLUMES / done.stdout.split()[1] / "_data") == ATTRIBUTES

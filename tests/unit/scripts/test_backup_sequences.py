@@ -67,8 +67,9 @@ def from_old_file(new_phone, **settings):
 
 
 def remove_new_tags(phone):
+    tags = r',"(origin|machine|order|fingerprint)=[^"]*"'
     for file in phone.servers.rglob("*.json"):
-        file.write_text(re.sub(r',"origin=[^]]*', "", file.read_text()))
+        file.write_text(re.sub(tags, "", file.read_text()))
 
 
 class TestDataThatIsBehind:
@@ -387,7 +388,7 @@ class TestAWrongClock:
         ahead = phone.backups(DATA).copies[0].time
         if is_released:
             for file in phone.servers.rglob("*.json"):
-                file.write_text(re.sub(r',"order=[^]]*', "", file.read_text()))
+                file.write_text(re.sub(r',"(order|fingerprint)=[^"]*"', "", file.read_text()))
         (phone.servers / "clock").write_text(str(phone.now - error))
         phone.runs()
         back_up(phone, 300).round()

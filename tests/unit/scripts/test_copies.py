@@ -24,14 +24,16 @@ case $* in
 "ps -q"*service.name=*) echo db ;;
 "ps -q"*) echo user ;;
 inspect*"db agent")
-	for volume in shop_data photos "$(printf %064d 7)"; do echo "$volume shop_db.1.x"; done
-	echo "log watch_agent.k3f.x" ;;
+	for volume in shop_data photos "$(printf %064d 7)"; do echo "$volume shop_db.1.x shop"; done
+	echo "log watch_agent.k3f.x watch" ;;
 "volume inspect"*Driver*photos) echo "local nfs" ;;
 "volume inspect"*Driver*) echo "local " ;;
-"volume inspect"*) for name; do :; done; echo "${STATE%/*}/root/var/lib/docker/volumes/$name" ;;
+"volume inspect"*) for name; do :; done
+	echo "${STATE%/*}/root/var/lib/docker/volumes/$name/_data" ;;
 esac
 """
-# A repository is a folder with one copy; $STATE/off has the addresses of phones that are off.
+# A repository is a folder with one copy, and its first pass; $STATE/off has the
+# addresses of phones that are off.
 _RESTIC = """
 folder() { printf '%s/%s' "$STATE" "$(printf %s "$1" | tr /:@ ___)"; }
 words=''
@@ -43,6 +45,7 @@ while [ $# -gt 0 ]; do
 	--host) host=$2; shift ;;
 	--password-file) password=${2##*/}; shift ;;
 	--) shift; break ;;
+	--time) shift ;;
 	-o | --*password-file | --cache-dir | --retry-lock | --stdin-filename | --pack-size) shift ;;
 	-*) ;;
 	*) words="$words $1" ;;
@@ -60,8 +63,9 @@ case $words in
 " init") mkdir "$here" ;;
 " list keys") printf '%064d\\n' 1 ;;
 " key passwd") rm "$STATE/wrong" ;;
-" backup")
-	[ ! -e "$STATE/full" ] || { echo 'sftp: "Failure" (SSH_FX_FAILURE)' >&2; exit 1; }
+" backup"*)
+	[ ! -e "$STATE/full" ] || { echo 'sftp: no space left on device' >&2; exit 1; }
+	[ $# -gt 0 ] || { echo "$tag" >"$here/first"; exit; }
 	"$@" >"$here/files" || { echo "Fatal: the command failed" >&2; exit 1; }
 	echo "$host $tag" >"$here/about" ;;
 " copy") cp "$there"/* "$here/" ;;
@@ -70,7 +74,8 @@ case $words in
 	[ ! -e "$STATE/wrong" ] || exit 12
 	[ -s "$here/about" ] || exit 10
 	read -r host tag <"$here/about"
-	printf '[{"time":"2026-12-01T08:00:00.5Z","paths":["/files.tar"],"hostname":"%s",' "$host"
+	printf '[{"time":"2026-12-01T07:00:00Z","tags":["%s"],"id":"f"},' "$(cat "$here/first" 2>&-)"
+	printf '{"time":"2026-12-01T08:00:00.5Z","paths":["/files.tar"],"hostname":"%s",' "$host"
 	printf '"tags":["%s"],"id":"abc","short_id":"a"}]\\n' "$(echo "$tag" | sed 's/,/","/g')" ;;
 esac
 """
@@ -89,11 +94,13 @@ def phone(request: pytest.FixtureRequest, tmp_path: Path) -> FakePhone:
     made.write(f"{HELD}/settings", shell.assignments(settings))
     places = "".join(f"phone-{n} sftp://copies@10.0.0.{n}:22/volumes\n" for n in range(1, 5))
     made.write(f"{HELD}/places", places)
-    made.write(f"{HELD}/volume.sh", 'echo "files of $2 by ${COMMAND:-tar} in $3"\n')
+    made.write(f"{HELD}/volume.sh", "tar -cf - -T /dev/null\n")
+    made.write("run/nothing", "")
+    made.program("sync", "")
     made.write(f"{HELD}/commands/{DATABASE}", "shop_db\ndump it\n")
     made.write(f"{HELD}/status/.keep", "")
     for name in (DATABASE, "log"):
-        (made.root / VOLUMES / name).mkdir(parents=True)
+        (made.root / VOLUMES / name / "_data").mkdir(parents=True)
     return made
 
 
@@ -104,8 +111,8 @@ def report(phone: FakePhone) -> dict[str, list[str]]:
 
 
 def test_a_copy_gets_time_for_the_holes_of_a_sparse_file(phone: FakePhone) -> None:
-    """BusyBox's tar sends them."""
-    with (phone.root / VOLUMES / DATABASE / "disk.img").open("wb") as sparse:
+    """restic reads them."""
+    with (phone.root / VOLUMES / "log/_data/disk.img").open("wb") as sparse:
         sparse.truncate(5 * 1024**3)
     phone.program("timeout", 'while [ "$1" != restic ]; do shift; done; exec "$@"')
     phone.succeeds(PROGRAM, "now")
@@ -125,7 +132,7 @@ def test_each_volume_has_two_copies_on_other_phones(phone: FakePhone) -> None:
     time, host, owner, mode, copy, _, size, *_ = one.split()
     assert size == phone.succeeds(SCRIPT, "list", DATABASE).split()[6]
     assert (time, host, copy) == ("2026-12-01T08:00:00.5Z", "phone-1", "abc")
-    about = (phone.root / VOLUMES / DATABASE).stat()
+    about = (phone.root / VOLUMES / DATABASE / "_data").stat()
     assert (owner, mode) == (f"{about.st_uid}:{about.st_gid}", f"{about.st_mode & 0o777:o}")
 
 
@@ -133,15 +140,14 @@ def test_two_runs_at_the_same_time_make_each_repository_once(phone: FakePhone) -
     """restic would make both, each with its own key, and then call the repository damaged."""
     slow = '" init") sleep 1; echo "$address" >>"$STATE/made"; mkdir -p "$here" ;;'
     phone.program("restic", _RESTIC.replace('" init") mkdir "$here" ;;', slow))
-    twice = 'copy_to log "$1" there/log "" & copy_to log "$1" there/log ""; wait $!'
-    text = calling(shell.script(PROGRAM), f"origin=1-1 order=1; {twice}")
-    done = phone.sh(phone.text(text), str(phone.root / VOLUMES / "log"))
+    twice = "open_locked there/log & open_locked there/log; wait $!"
+    done = phone.sh(phone.text(calling(shell.script(PROGRAM), twice)))
     assert done.returncode == 0, done.stdout + done.stderr
     assert (phone.state / "made").read_text() == "there/log\n"
 
 
 def test_a_name_with_line_breaks_counts_as_one_file(phone: FakePhone) -> None:
-    phone.write(f"{VOLUMES}/{DATABASE}/two\nlines\n", "data")
+    phone.write(f"{VOLUMES}/{DATABASE}/_data/two\nlines\n", "data")
     phone.succeeds(PROGRAM, "now")
     assert phone.succeeds(SCRIPT, "list", DATABASE).split()[7] == "1"
 
@@ -266,11 +272,12 @@ def test_there_is_no_copy_only_if_every_place_says_so(phone: FakePhone) -> None:
 
 def test_a_copy_that_came_in_part_never_becomes_the_volume(phone: FakePhone) -> None:
     phone.succeeds(PROGRAM, "now")
-    phone.write(f"{HELD}/volume.sh", 'case $1 in unpack) cat ;; *) echo "$1" ;; esac\n')
     assert phone.succeeds(SCRIPT, "bring", DATABASE, "shop") == ""
+    assert (phone.root / VOLUMES / DATABASE / "cloudlet.new").exists()
     (phone.state / "cut").touch()
     done = phone.run(SCRIPT, "bring", DATABASE, "shop")
     assert (done.returncode, done.stdout) == (1, "")
+    assert not (phone.root / VOLUMES / DATABASE / "cloudlet.new").exists()
 
 
 def staying(phone: FakePhone, sizes: list[str], hours: float) -> list[int]:
@@ -302,12 +309,33 @@ def test_older_copies_stay_for_damage_that_nobody_sees(phone: FakePhone) -> None
     assert days == sorted({*months, *mondays, 107, 108, 109, 109.25, 109.5, 109.75})
 
 
-def test_the_only_phone_says_why_it_makes_no_copies(phone: FakePhone) -> None:
+def test_the_only_phone_keeps_its_backups_itself(phone: FakePhone) -> None:
     phone.write(f"{HELD}/places", "phone-1 sftp://copies@10.0.0.1:22/volumes\n")
+    phone.succeeds(PROGRAM, "now")
+    assert report(phone)[DATABASE] == ["phone-1", ""]
+
+
+def test_a_phone_that_is_its_only_destination_among_others_says_so(phone: FakePhone) -> None:
+    phone.write(f"{HELD}/settings", f"{phone.read(f'{HELD}/settings')}TARGETS=1\n")
     phone.succeeds(PROGRAM, "now")
     places, failed = report(phone)[DATABASE]
     assert not places
     assert "no second phone" in failed
+
+
+@pytest.mark.parametrize(
+    ("free", "reason"), [(9_000_000, "read-only or damaged"), (100, "its disk is full")]
+)
+def test_a_place_that_cannot_write_is_given_up_at_once_with_its_real_fault(phone, free, reason):
+    """restic would try again for 15 minutes."""
+    retry = (
+        'Save(<lock/1>) returned error, retrying after 23.1s: sftp: \\"Failure\\" (SSH_FX_FAILURE)'
+    )
+    phone.program("restic", f'echo "{retry}" >&2; exec sleep 50')
+    phone.program("sftp", f"echo 9 9 {free} 9 9%")
+    phone.write(f"{HELD}/places", "phone-2 sftp://copies@10.0.0.2:22/volumes\nphone-1 \n")
+    phone.succeeds(PROGRAM, "now")
+    assert report(phone)[DATABASE][1].endswith(reason)
 
 
 def test_a_phone_that_has_stopped_its_copies_reports_those_that_it_keeps(phone: FakePhone) -> None:
@@ -327,10 +355,10 @@ def test_a_phone_whose_last_volume_has_left_lists_none_for_monitoring(phone: Fak
 
 def test_a_servers_host_key_stays_while_the_destinations_and_phones_do(phone: FakePhone) -> None:
     def install(**settings: str) -> str:
-        names = "SETTINGS PLACES DECLARED COMMANDS ENVIRONMENT PASSWORD KEY KNOWN_HOSTS"
+        names = "SETTINGS PLACES DECLARED COMMANDS ENVIRONMENT PASSWORD KEY KNOWN_HOSTS PEERS"
         settings["OLD_PASSWORDS"] = ""
         given = dict.fromkeys([*names.split(), "COPIES_SCRIPT", "VOLUME_SCRIPT"], "a") | settings
-        skipped = ("install_restic", "let_copies_in", "put_service", "start_service")
+        skipped = ("install_restic", "install_ssh", "let_copies_in", "put_service", "start_service")
         commands = "".join(f"{it}() {{ :; }}\n" for it in skipped) + "install"
         done = phone.sh(phone.text(calling(shell.script("copies_setup.sh", given), commands)))
         assert not done.returncode, done.stderr
@@ -339,3 +367,42 @@ def test_a_servers_host_key_stays_while_the_destinations_and_phones_do(phone: Fa
     phone.write(f"{HELD}/known_hosts", f"{install()}nas key\n")
     assert install(DECLARED="new new") == "a\nnas key\n"
     assert install(KNOWN_HOSTS="b") == "b\n"
+
+
+def test_a_last_place_that_fails_after_the_pause_ends_the_backup(phone: FakePhone) -> None:
+    phone.write(f"{HELD}/places", "phone-2 sftp://copies@10.0.0.2:22/volumes\n")
+    phone.write(f"{HELD}/volume.sh", "exit 1\n")
+    phone.succeeds(PROGRAM, "now")
+    assert report(phone)["log@phone-1"][0] == ""
+    assert len([line for line in phone.asked() if re.match("restic .*changes.tar", line)]) == 1
+
+
+def test_a_volume_of_a_global_and_a_replicated_service_is_backed_up(phone: FakePhone) -> None:
+    both = 'echo "log watch_agent.k3f.x watch"; echo "log watch_web.1.x watch"'
+    phone.program("docker", _DOCKER.replace('echo "log watch_agent.k3f.x watch"', both))
+    phone.succeeds(PROGRAM, "now")
+    found = report(phone)
+    assert found["log"] == found["log@phone-1"] == ["phone-2 phone-3", ""]
+
+
+def test_a_retry_leaves_the_stacks_other_volumes_alone_until_it_succeeds(phone: FakePhone) -> None:
+    phone.program("docker", _DOCKER.replace("watch_agent.k3f.x watch", "shop_web.1.x shop"))
+    phone.write(f"{HELD}/declared", f"{DATABASE} {DATABASE} shop\nlog log shop\n")
+    phone.write(f"{HELD}/peers", "")
+    # BusyBox's leaves a process behind that holds the stack's lock for up to a second.
+    phone.program("timeout", '[ "$1" != -s ] || shift 2; shift; exec "$@"')
+    (phone.state / "clock").write_text("2000")
+    phone.succeeds(PROGRAM, "now")
+    tried = int((phone.state / "clock").read_text()) - 1000
+    failed = f"tried={tried}\nmade=\nplaces=\nfailed=phone-2: it does not answer\n"
+    healthy = f"tried={tried}\nmade={tried}\nplaces=phone-2\nfailed=\n"
+    phone.write(f"{HELD}/status/log", healthy)
+
+    for is_broken in (True, False):
+        phone.write(f"{HELD}/status/{DATABASE}", failed)
+        (phone.state / "off").write_text("10.0.0" if is_broken else "")
+        phone.succeeds(PROGRAM, "now", "due")
+        assert phone.read(f"{HELD}/status/{DATABASE}") != failed
+        assert phone.read(f"{HELD}/status/log") == healthy
+    phone.succeeds(PROGRAM, "now", "due")
+    assert phone.read(f"{HELD}/status/log") != healthy

@@ -84,7 +84,7 @@ def test_a_refresh_names_each_missing_part_of_copies_and_up_puts_it_back(reached
 def test_a_phone_that_lost_much_gets_one_short_line(reached):
     CopiesProvider().create(COPIES)
     shutil.rmtree(reached.root / FOLDER)
-    assert drift(CopiesProvider(), COPIES).endswith("is missing, and 5 more faults")
+    assert drift(CopiesProvider(), COPIES).endswith("is missing, and 6 more faults")
 
 
 def test_the_key_that_ssh_adds_for_a_server_is_no_fault(reached):

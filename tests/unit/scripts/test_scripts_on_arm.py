@@ -105,7 +105,7 @@ def test_set_aside_files_are_listed_with_their_size_and_time(phone):
 
 def test_a_backup_and_a_restore_keep_the_time_of_a_file(phone):
     sparse_file(phone, f"{DATA}/note", size=3)
-    taken = phone.takes(b"", "volume.sh", "take", "app_data")
+    taken = phone.takes(b"", "volume.sh", "whole", "app_data")
     assert taken.returncode == 0, taken.stderr
     with tarfile.open(fileobj=io.BytesIO(taken.stdout)) as archive:
         assert archive.getmember("./note").mtime == IN_2040
@@ -134,6 +134,7 @@ def test_the_size_of_a_scheduled_copy_is_read_from_restic(phone):
     parsed = call(phone, "read_copies.sh", f"echo '{snapshot}' | parse_snapshots place")
     assert parsed == (
         f"2040-01-12T16:53:20Z phone-1 0:0 755 abc place {SIZE} 2 2210000000 - 0 - 2210000000 -"
+        " - - -"
     )
 
 

@@ -1,5 +1,7 @@
 """Data leaves a protected stack's store whole, and only if the phone's disk has room for it."""
 
+import os
+
 import pytest
 
 from components.remote import shell
@@ -26,14 +28,14 @@ def set_aside(phone):
 
 @pytest.mark.parametrize("interpreter", SHELLS)
 @pytest.mark.parametrize(("kilobytes", "copies"), [(FREE_KB // 2, 1), (FREE_KB * 2, 0)])
-def test_a_sparse_file_is_set_aside_only_if_its_holes_fit(tmp_path, interpreter, kilobytes, copies):
-    """BusyBox's cp writes the holes."""
+def test_a_sparse_file_is_set_aside_only_if_its_data_fits(tmp_path, interpreter, kilobytes, copies):
     phone = FakePhone(tmp_path, interpreter)
     for name, text in {"stat": _STAT, "docker": _DOCKER, "sync": ""}.items():
         phone.program(name, text)
     phone.write("var/lib/store/data/_data/disk.img", "")
     with (phone.root / "var/lib/store/data/_data/disk.img").open("wb") as sparse:
-        sparse.truncate(kilobytes * 1024)
+        sparse.write(os.urandom(kilobytes * 1024))
+        sparse.truncate(100 * FREE_KB * 1024)
     (phone.root / VOLUMES).mkdir(parents=True, exist_ok=True)
     done = set_aside(phone)
     assert (done.returncode == 0) == bool(copies), done.stderr

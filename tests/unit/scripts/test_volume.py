@@ -1,4 +1,4 @@
-"""A volume is copied while nothing writes to it, and replaced only when all files are there."""
+"""A service's own backup counts only if it restores, and a volume gets all new files or none."""
 
 from __future__ import annotations
 
@@ -24,8 +24,11 @@ case $* in
 	{ [ -d "$folder/$name/_data" ] || [ -d "$folder/$name/cloudlet.new" ]; } &&
 		echo "$folder/$name/_data" ;;
 "volume create"*) for name; do :; done; mkdir -p "$folder/$name/_data"
-	[ ! -e "$STATE/killed" ] || kill -9 "$PPID" ;;
+	[ ! -e "$STATE/killed" ] || kill -9 "$(cat "$STATE/pid")" "$PPID" ;;
 info*) echo "${folder%/*}" ;;
+"ps -q --filter volume"*) echo one ;;
+inspect*.RW*) echo one shop_data ;;
+inspect*Destination*) echo /data ;;
 inspect*) [ -e "$STATE/paused" ] && echo true ;;
 pause*) [ ! -e "$STATE/refuses" ] && touch "$STATE/paused" ;;
 unpause*) rm "$STATE/paused" ;;
@@ -33,6 +36,7 @@ exec*) mark=$3; shift 4; env "$mark" "$@" ;;
 esac
 """
 _TAR = """
+[ "$1" != --version ] || { echo GNU; exit; }
 if [ -e "$STATE/paused" ]; then echo yes; else echo no; fi >"$STATE/was_paused"
 [ ! -e "$STATE/full" ] || { echo "tar: No space left on device" >&2; exit 1; }
 PATH=${PATH#*:} exec tar "$@"
@@ -70,41 +74,49 @@ def packed(**files: str) -> bytes:
     return data.getvalue()
 
 
-def test_containers_are_paused_while_their_files_are_copied(filled: FakePhone) -> None:
-    copied = filled.succeeds(SCRIPT, "take", VOLUME, "one", "two")
+def test_the_one_tar_for_a_repository_without_room_is_read_in_a_pause(filled: FakePhone) -> None:
+    copied = filled.succeeds(SCRIPT, "whole", VOLUME)
     with tarfile.open(fileobj=io.BytesIO(copied.encode())) as tar:
         content = tar.extractfile("./orders")
         assert content is not None
         assert content.read() == b"seven"
     assert was_paused(filled) == "yes"
-    assert {"docker pause one two", "docker unpause one", "docker unpause two"} <= filled.asked()
 
 
 def test_containers_go_on_after_a_copy_that_failed(filled: FakePhone) -> None:
     (filled.state / "full").touch()
-    assert filled.fails(SCRIPT, "take", VOLUME, "one").endswith(
-        "copying shop_data failed or took too long"
-    )
+    assert filled.fails(SCRIPT, "whole", VOLUME).endswith("copying shop_data failed")
     assert was_paused(filled) == "yes"
 
 
-def test_a_sparse_file_counts_with_its_holes_for_the_size_and_the_time_of_a_copy(filled):
-    """BusyBox's tar sends the holes, so a restore needs that room, and the pause that time."""
-    with (filled.root / PLACE / "_data/disk.img").open("wb") as sparse:
-        sparse.truncate(5 * 1024**3)
-    assert int(filled.succeeds(SCRIPT, "look", VOLUME).split()[2]) // 1024 == 5 * 1024
-    filled.program("tar", "")
-    filled.program("timeout", 'shift; exec "$@"')
-    filled.succeeds(SCRIPT, "take", VOLUME, "one")
-    assert any(line.startswith(f"timeout {60 + 5 * 1024} tar") for line in filled.asked())
+def dump(phone: FakePhone, command: str):
+    phone.write("data/film", "x" * 100_000)
+    phone.write("data/sound", "y" * 512)
+    return phone.takes(b"", SCRIPT, "dump", VOLUME, "one", COMMAND=f"cd ~ && {command}")
 
 
 def test_a_service_that_copies_its_own_data_goes_on(filled: FakePhone) -> None:
-    assert filled.succeeds(SCRIPT, "take", VOLUME, "one", COMMAND="echo it\\'s all") == "it's all\n"
+    done = dump(filled, "tar -C data -c film")
+    assert (done.returncode, done.stdout[:5]) == (0, b"film\0")
     assert "docker pause one" not in filled.asked()
-    assert "the command that copies shop_data failed" in filled.fails(
-        SCRIPT, "take", VOLUME, "one", COMMAND="exit 3"
-    )
+
+
+@pytest.mark.parametrize(
+    ("command", "reason"),
+    [
+        ("tar -C data -c .; exit 3", "the command that copies shop_data failed"),
+        ("true", "no complete tar archive"),
+        ("echo DROP TABLE orders", "no complete tar archive"),
+        ("tar -C data -c film | head -c 40000", "no complete tar archive"),
+        ("tar -C data -c sound film | head -c 1024", "no complete tar archive"),
+        ("tar -c data", "as `tar -C /data -c .` does"),
+        ("tar -c ./data/film", "as `tar -C /data -c .` does"),
+    ],
+)
+def test_an_archive_that_would_not_restore_is_no_backup(filled, command, reason) -> None:
+    done = dump(filled, command)
+    assert done.returncode
+    assert reason in done.stderr.decode()
 
 
 def test_unpacked_files_stay_beside_those_of_the_volume(filled: FakePhone) -> None:
@@ -145,10 +157,11 @@ def test_a_swap_that_was_killed_halfway_loses_no_files(filled: FakePhone) -> Non
 @pytest.mark.parametrize("moment", ["the volume was made", "tar runs"])
 def test_a_killed_unpack_leaves_nothing_that_looks_complete(phone: FakePhone, moment: str) -> None:
     if moment == "tar runs":
-        phone.program("tar", 'kill -9 "$PPID"')
+        phone.program("tar", '[ "$1" = --version ] && echo GNU || kill -9 "$(cat "$STATE/pid")"')
     else:
         (phone.state / "killed").touch()
-    done = phone.takes(packed(a="1"), SCRIPT, "unpack", VOLUME, "shop", "0:0", "755")
+    script = f"echo $$ >{phone.state}/pid\n{phone.text(shell.script(SCRIPT))}"
+    done = phone.sh(script, "unpack", VOLUME, "shop", "0:0", "755")
     assert done.returncode == -signal.SIGKILL
     assert (phone.root / PLACE / "cloudlet.waits").exists()
     assert not (phone.root / PLACE / "cloudlet.new").exists()
@@ -156,47 +169,29 @@ def test_a_killed_unpack_leaves_nothing_that_looks_complete(phone: FakePhone, mo
 
 def test_many_small_writes_of_tar_start_few_programs_during_the_pause(filled: FakePhone) -> None:
     filled.program("tar", "for _ in $(seq 200); do echo header; sleep 0.002; done")
-    script = calling(filled.text(shell.script(SCRIPT)), f"main take {VOLUME} one")
-    counted = f'bounded() {{ shift; echo "$1" >>{filled.state}/started; "$@"; }}\nmain take'
-    assert filled.sh(script.replace("main take", counted)).stdout == "header\n" * 200
+    script = calling(filled.text(shell.script(SCRIPT)), f"main whole {VOLUME}")
+    counted = f'bounded() {{ shift; echo "$1" >>{filled.state}/started; "$@"; }}\nmain whole'
+    assert filled.sh(script.replace("main whole", counted)).stdout == "header\n" * 200
     assert (filled.state / "started").read_text().split().count("dd") == 2
 
 
-def unread_take(phone: FakePhone, limits: str = "STALL=10") -> str:
-    """A take whose reader hangs, as restic does after a broken connection."""
+def unread(phone: FakePhone, limits: str, task: str) -> str:
+    """A copy whose reader hangs, as restic does after a broken connection."""
     phone.write(f"{PLACE}/_data/large", "x" * 1_000_000)
     os.mkfifo(phone.state / "unread")
-    take = f"{limits}\nexec 1<>{phone.state}/unread\nmain take {VOLUME} one"
+    take = f"{limits}\nexec 1<>{phone.state}/unread\nmain {task} {VOLUME} one"
     return calling(phone.text(shell.script(SCRIPT)), take)
 
 
 def test_containers_go_on_when_nobody_reads_their_copy(filled: FakePhone) -> None:
-    done = filled.sh(unread_take(filled, "STALL=1"))
+    done = filled.sh(unread(filled, "STALL=1", "whole"))
     assert done.returncode == 1
     assert "the copy of shop_data made no progress" in done.stderr
     assert not (filled.state / "paused").exists()
 
 
-def test_containers_stay_paused_for_a_copy_that_runs_and_not_for_a_killed_one(
-    filled: FakePhone,
-) -> None:
-    # The real one would leave the group of processes.
-    filled.program("timeout", 'shift; exec "$@"')
-    paused = filled.state / "paused"
-    with filled.started(unread_take(filled)) as take:
-        try:
-            assert wait_for(paused.exists)
-            filled.succeeds(SCRIPT, "take", VOLUME, "one")
-            filled.succeeds(SCRIPT, "release")
-        finally:
-            os.killpg(take.pid, signal.SIGKILL)
-    assert paused.exists()
-    filled.succeeds(SCRIPT, "release")
-    assert not paused.exists()
-
-
 def test_a_command_that_hangs_does_not_stay_in_its_container(filled: FakePhone) -> None:
-    text = unread_take(filled, "COMMAND_START=2")
+    text = unread(filled, "COMMAND_START=2", "dump")
     done = filled.sh(f"COMMAND='echo $$ >{filled.state}/pid; exec sleep 50 2>&-'\n{text}")
     assert "made no progress" in done.stderr
     pid = (filled.state / "pid").read_text().strip()

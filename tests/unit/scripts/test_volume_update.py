@@ -1,8 +1,13 @@
-"""The copy of an update is complete or hidden, and the rollback needs no room on the disk."""
+"""An update copies only what has changed, hides a partial copy, and needs no room to roll back."""
+
+import os
+import random
 
 import pytest
 
+from tests.support.captures import change_something, described
 from tests.support.fake_phone import SHELLS, FakePhone
+from tests.support.needed_programs import needed
 
 SCRIPT = "volume_update.sh"
 VOLUMES = "var/lib/docker/volumes"
@@ -32,29 +37,118 @@ def phone(request, tmp_path):
     return made
 
 
-def inode(phone, folder):
-    return (phone.root / VOLUMES / folder / "deep/rows").stat().st_ino
+def folder(phone, volume="data"):
+    return phone.root / VOLUMES / volume / "_data"
 
 
-def test_the_copy_shares_no_file_with_the_volume_but_the_way_back_does(phone):
-    assert phone.run(SCRIPT, "keep", "data", "old", "app", "why").returncode == 0
-    assert inode(phone, "old/_data") != inode(phone, "data/_data")
-    assert {it.name for it in (phone.root / VOLUMES / "old").iterdir()} == {
-        "_data",
-        "cloudlet.purpose",
-    }
-    assert phone.run(SCRIPT, "keep", "data", "new", "app", "why", "link").returncode == 0
-    assert inode(phone, "new/_data") == inode(phone, "data/_data")
-    assert phone.run("volume_replace.sh", "stage", "old", "data", "link").returncode == 0
-    assert inode(phone, "data/cloudlet.new") == inode(phone, "old/_data")
-    assert str((phone.root / VOLUMES / "data/cloudlet.new/link").readlink()) == "nowhere"
+def inodes(phone, volume="data"):
+    return {it.lstat().st_ino for it in folder(phone, volume).rglob("*")}
+
+
+def back_up(phone, name, meanwhile=lambda: None, purpose="before-update"):
+    phone.succeeds(SCRIPT, "prepare", "data", name, "app", purpose)
+    meanwhile()
+    phone.succeeds(SCRIPT, "keep", "data", name, "app", purpose)
+
+
+def roll_back(phone, name, present):
+    printed = phone.succeeds(SCRIPT, "back", name, "data", present)
+    phone.succeeds("volume_replace.sh", "commit", "data", "app", "0", present)
+    return printed.split()
+
+
+def fill_disk(phone):
+    real = needed("busybox")
+    phone.program("stat", f"case $* in *'%a * %S'*) echo 0 ;; *) exec {real} stat \"$@\" ;; esac")
+
+
+def fail_to_unpack(phone):
+    phone.program(
+        "tar", 'case $1 in --version) echo GNU ;; -C) echo "No space left"; exit 2 ;; esac'
+    )
+
+
+def without_top(description):
+    """A replacement gives the volume's own folder a new time."""
+    return description[0] | {".": None}, description[1]
+
+
+@pytest.mark.parametrize("seed", range(int(os.environ.get("CLOUDLET_CAPTURES", "2"))))
+def test_each_copy_keeps_the_files_of_its_time_whatever_the_versions_do(phone, seed):
+    chance, expected = random.Random(seed), {}
+
+    def change(count=8):
+        for _ in range(count):
+            change_something(chance, folder(phone))
+
+    change(50)
+    for name in ("data.moved-1", "data.moved-2"):
+        back_up(phone, name, change)
+        expected[name] = described(folder(phone))
+        change()
+    back_up(phone, "data.moved-3", change, "undone-update")
+    expected["data.moved-3"] = described(folder(phone))
+    # A killed run repeats the step.
+    for _ in range(2):
+        assert roll_back(phone, "data.moved-2", "data.moved-3") == []
+        assert without_top(described(folder(phone))) == without_top(expected["data.moved-2"])
+    change(30)
+    assert {name: described(folder(phone, name)) for name in expected} == expected
+    assert not any(inodes(phone) & inodes(phone, name) for name in expected)
+
+
+def test_a_further_update_and_its_rollback_copy_only_the_changed_files(phone):
+    phone.write(f"{VOLUMES}/data/_data/photo", "x" * 1_000_000)
+    assert int(phone.succeeds(SCRIPT, "needs", "data")) > 900
+    back_up(phone, "data.moved-1")
+    assert int(phone.succeeds(SCRIPT, "needs", "data")) < 100
+    back_up(phone, "data.moved-2")
+    live = (folder(phone) / "photo").stat().st_ino
+    (folder(phone) / "deep/rows").write_text("migrated")
+    phone.succeeds(SCRIPT, "keep", "data", "data.moved-3", "app", "failed-update")
+    roll_back(phone, "data.moved-2", "data.moved-3")
+    photos = {it.stat().st_ino for it in (phone.root / VOLUMES).glob("*/_data/photo")}
+    assert (len(photos), (folder(phone) / "photo").stat().st_ino) == (2, live)
+    assert (folder(phone) / "deep/rows").read_text() == "seven"
+
+
+def test_a_rollback_on_a_full_disk_leaves_no_copy_that_a_service_would_change(phone):
+    for name in ("data.moved-1", "data.moved-2"):
+        back_up(phone, name)
+    (folder(phone) / "deep/rows").write_text("migrated")
+    fill_disk(phone)
+    phone.succeeds(SCRIPT, "keep", "data", "data.moved-3", "app", "failed-update")
+    assert roll_back(phone, "data.moved-2", "data.moved-3") == ["data.moved-1", "linked"]
+    assert (folder(phone) / "deep/rows").read_text() == "seven"
+    assert (folder(phone, "data.moved-3") / "deep/rows").read_text() == "migrated"
+    assert not inodes(phone) & inodes(phone, "data.moved-3")
+
+
+def test_no_later_backup_shares_a_file_with_the_writes_of_an_undone_update(phone):
+    back_up(phone, "data.moved-1")
+    back_up(phone, "data.moved-2", purpose="undone-update")
+    back_up(phone, "data.moved-3")
+    assert not inodes(phone, "data.moved-2") & inodes(phone, "data.moved-3")
+
+
+def test_a_copy_that_becomes_the_volume_by_a_rename_shares_no_file_any_more(phone):
+    for name in ("data.moved-1", "data.moved-2"):
+        back_up(phone, name)
+    phone.succeeds("volume_home.sh", "revive", "data.moved-2", "data", "app")
+    assert described(folder(phone)) == described(folder(phone, "data.moved-1"))
+    assert not inodes(phone) & inodes(phone, "data.moved-1")
+
+
+def test_a_backup_that_somebody_has_edited_does_not_spoil_the_next_one(phone):
+    back_up(phone, "data.moved-1")
+    (folder(phone, "data.moved-1") / "deep/rows").write_text("eight")
+    back_up(phone, "data.moved-2")
+    assert described(folder(phone, "data.moved-2")) == described(folder(phone))
 
 
 def test_a_copy_that_fails_stays_hidden_and_frees_its_disk(phone):
-    phone.program("cp", 'mkdir "$3"; echo "No space left on device" >&2; exit 1')
-    done = phone.run(SCRIPT, "keep", "data", "old", "app", "why")
-    assert done.returncode == 1
-    assert "No space left on device" in done.stderr
+    fail_to_unpack(phone)
+    assert "No space left" in phone.fails(SCRIPT, "keep", "data", "old", "app", "before-update")
     left = {it.name for it in (phone.root / VOLUMES / "old").iterdir()}
     assert left == {"_data", "cloudlet.waits", "cloudlet.purpose"}
 
@@ -63,8 +157,9 @@ def test_only_the_complete_copies_of_updates_are_listed_with_their_purpose(phone
     assert phone.succeeds(SCRIPT, "kept") == ""
     phone.write(f"{VOLUMES}/data.moved-1/_data/rows", "set aside by a move")
     phone.succeeds(SCRIPT, "keep", "data", "data.moved-2", "app", "before-update")
-    phone.succeeds(SCRIPT, "keep", "data", "data.moved-3", "app", "failed-update", "link")
-    phone.program("cp", "exit 1")
+    phone.succeeds(SCRIPT, "keep", "data", "data.moved-3", "app", "failed-update")
+    phone.succeeds(SCRIPT, "prepare", "data", "data.moved-5", "app", "before-update")
+    fail_to_unpack(phone)
     assert phone.run(SCRIPT, "keep", "data", "data.moved-4", "app", "before-update").returncode
     assert phone.succeeds(SCRIPT, "kept").splitlines() == [
         "data.moved-2 before-update app",
@@ -90,11 +185,10 @@ def test_a_container_that_has_ended_on_a_full_disk_does_not_block_the_rollback(p
     assert (phone.root / VOLUMES / "old/_data").is_dir()
 
 
-def test_the_room_for_a_copy_counts_the_holes_of_a_sparse_file(phone):
-    """BusyBox's cp and tar write the holes."""
-    folder = phone.root / VOLUMES / "data/_data"
-    with (folder / "disk.img").open("wb") as sparse:
-        sparse.truncate(5 * 1024**3)
-    (folder / "second name").hardlink_to(folder / "disk.img")
-    kilobytes = int(phone.succeeds("volume_replace.sh", "room", "data").split()[0])
-    assert 5 * 1024**2 <= kilobytes < 5 * 1024**2 + 100
+def test_the_holes_of_a_sparse_file_need_no_room(phone):
+    with (folder(phone) / "disk.img").open("wb") as sparse:
+        sparse.truncate(80 * 1024**3)
+    assert int(phone.succeeds(SCRIPT, "needs", "data")) < 100
+    assert int(phone.succeeds("volume_replace.sh", "room", "data").split()[0]) < 100
+    back_up(phone, "data.moved-1")
+    assert (folder(phone, "data.moved-1") / "disk.img").stat().st_blocks == 0

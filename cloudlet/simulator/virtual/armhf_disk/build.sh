@@ -8,7 +8,7 @@ out=$1 mirror=$2
 here=$(cd "$(dirname "$0")" && pwd)
 shared=$here/../disk
 root=$out/root
-packages=attr,base-files,base-passwd,busybox,coreutils,util-linux,libc-bin,kmod,openrc,linux-image-armmp-lpae
+packages=attr,tar,base-files,base-passwd,busybox,coreutils,util-linux,libc-bin,kmod,openrc,linux-image-armmp-lpae
 packages=$packages,openssh-server,sudo,nftables,iptables,docker.io,docker-cli,docker-registry
 # These satisfy dependencies that would otherwise pull in initramfs-tools and systemd.
 packages=$packages,tiny-initramfs,systemd-standalone-sysusers

@@ -21,13 +21,10 @@ CHANGES = """for number in $(seq 1000); do
   sleep 0.1
 done"""
 FILL = """mkdir -p 'a b/c' && head -c 20000000 /dev/urandom >'a b/c/big' &&
-touch empty && ln -s empty link && chmod 640 empty && chown -R 70:71 'a b'"""
+touch empty && ln -s empty link && chmod 640 empty && chown -R 70:71 'a b' &&
+chown 1000640000 empty && chown -h 33 link && touch -d 1965-01-01 empty && chmod 1777 'a b/c'"""
 # Of all files, folders and links, with their names, owners, modes and times.
 CHECKSUM = "tar --sort=name -c . | sha256sum"
-# BusyBox's tar, which unpacks a backup on postmarketOS, sets the times of files only.
-CHECKSUM_WITH_BUSYBOX = (
-    "tar --sort=name --mtime=@0 -c . | sha256sum && find . -type f -printf '%Ts %p\\n' | sort"
-)
 
 
 def running(lab):
@@ -44,7 +41,7 @@ def in_volume(lab, phone, volume, command):
 
 def checksums(lab, own_stack):
     return (
-        in_volume(lab, HOLDER, VOLUME, CHECKSUM_WITH_BUSYBOX),
+        in_volume(lab, HOLDER, VOLUME, CHECKSUM),
         in_volume(lab, KEEPER, f"{own_stack.name}_data", CHECKSUM),
     )
 
@@ -249,7 +246,7 @@ class TestTheOnlyManagerAndItsWorkersAreLost:
     def backup(cls, lab, data, tmp_path_factory):
         in_volume(lab, HOLDER, VOLUME, FILL)
         made = back_up(lab, tmp_path_factory.mktemp("backup"))
-        made.checksum = in_volume(lab, HOLDER, VOLUME, CHECKSUM_WITH_BUSYBOX)
+        made.checksum = in_volume(lab, HOLDER, VOLUME, CHECKSUM)
         made.swarm = lab.outputs()["swarmId"]
         return made
 
@@ -275,7 +272,7 @@ class TestTheOnlyManagerAndItsWorkersAreLost:
     def test_every_order_and_every_file_is_back(self, lab, backup, restored):
         assert f"restored {DATABASE} on {STORAGE}: " in restored.said
         assert orders(lab) == backup.orders
-        assert in_volume(lab, HOLDER, VOLUME, CHECKSUM_WITH_BUSYBOX) == backup.checksum
+        assert in_volume(lab, HOLDER, VOLUME, CHECKSUM) == backup.checksum
         assert note(lab) == "saved 70:71"
         order(lab, 1)
 

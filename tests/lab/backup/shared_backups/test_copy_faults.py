@@ -3,12 +3,13 @@
 import re
 import secrets
 import shlex
+import time
 from contextlib import ExitStack, contextmanager
 
 import pytest
 
 from components.remote import shell
-from tests.support.lab import phones
+from tests.support.lab import phones, power
 from tests.support.lab.copies import (
     BESIDE,
     BOTH,
@@ -37,20 +38,21 @@ pytestmark = pytest.mark.slow
 
 READER = "/run/read_copies.sh"
 COPIES = f"sh {READER}"
-TAKES = "/run/cloudlet-copies.takes"
 # Far more than restic's buffers hold.
 MEGABYTES = 200
+# With cgroups v1, no signal ends a paused process, so the simulated phone could not lose its power.
+THAW = "find /sys/fs/cgroup/ -mindepth 3 -name freezer.state -exec sh -c 'echo THAWED >$0' {} ';'"
 
 
 @contextmanager
 def edited(lab, phone, name, expression):
     """Changes one of the phone's files for copies with sed, until the block ends."""
     file = f"{COPIES_DIR}/{name}"
-    lab.on(phone, f"cp -p {file} /run/{name}.saved && sed -i '{expression}' {file}")
+    lab.on(phone, f"cp -p {file} {file}.saved && sed -i '{expression}' {file}")
     try:
         yield
     finally:
-        lab.on(phone, f"mv /run/{name}.saved {file}")
+        lab.on(phone, f"mv {file}.saved {file}")
 
 
 def with_one_keeper(lab, phone):
@@ -121,8 +123,8 @@ class TestOlderCopies:
         for _ in range(2):
             copy(notes)
         status = notes.operations("status").output
-        (time,) = re.findall(rf"lost more than half .* VOLUMES={VOLUME} AT=(\S+)`", status)
-        restore(notes, "--at", time).ok()
+        (made,) = re.findall(rf"lost more than half .* VOLUMES={VOLUME} AT=(\S+)`", status)
+        restore(notes, "--at", made).ok()
         assert note(notes) == "precious 70:71"
         assert f"{VOLUME}: lost more than half" not in notes.operations("status").output
 
@@ -149,32 +151,65 @@ class TestOlderCopies:
         copy(notes)
 
 
+@contextmanager
+def held_in_its_pause(lab):
+    """A scheduled copy that has paused the service, and does not get on."""
+    with edited(lab, HOLDER, "copies.sh", "s/^keep_changes() {$/& sleep 600;/"):
+        make_due(lab)
+        assert wait_for(lambda: is_paused(lab), COPY_SECONDS, pause=0.2)
+    yield
+
+
+def backups_of(lab):
+    return [line for line in lab.on(HOLDER, f"{COPIES} list {VOLUME}").splitlines() if line]
+
+
 class TestKilledPrograms:
-    @pytest.mark.parametrize(
-        "victim", ["$take", "$(cut -d ' ' -f 4 /proc/$take/stat)"], ids=["take", "restic"]
-    )
-    def test_a_killed_copy_leaves_no_service_paused_and_no_half_copy(self, notes, victim):
-        before = notes.on(HOLDER, f"{COPIES} newest {VOLUME}")
+    def test_a_killed_first_pass_has_paused_nothing_and_is_no_backup(self, notes):
+        before = backups_of(notes)
         with large_copy(notes):
-            assert is_paused(notes)
-            notes.on(HOLDER, f"take=$(ls {TAKES} | cut -d . -f 1); kill -9 {victim}")
+            assert not is_paused(notes)
+            notes.on(HOLDER, "pkill -9 -x restic")
             assert failure(notes)
-            assert wait_for(lambda: not is_paused(notes), 10)
-        assert notes.on(HOLDER, f"{COPIES} newest {VOLUME}") == before
+        assert backups_of(notes) == before
         copy(notes)
 
-    def test_a_killed_schedule_goes_on_and_a_killed_restore_never_looks_complete(self, notes):
-        with large_copy(notes) as file:
+    def test_a_copy_that_is_killed_in_its_pause_leaves_no_service_paused(self, notes):
+        before = backups_of(notes)
+        with held_in_its_pause(notes):
+            phones.switch(notes, HOLDER, "stop", "cloudlet-copies")
+            assert wait_for(lambda: not is_paused(notes), 10)
+        assert backups_of(notes) == before
+        with held_in_its_pause(notes):
             notes.on(HOLDER, "systemctl kill --signal KILL cloudlet-copies")
             assert is_paused(notes)
             assert failure(notes) == ""
             assert not is_paused(notes)
+
+    def test_a_power_cut_in_the_pause_lists_no_backup_and_the_next_one_works(self, notes):
+        before = backups_of(notes)
+        with held_in_its_pause(notes):
+            notes.on(HOLDER, THAW)
+            power.cut_power([HOLDER])
+        assert notes.on(KEEPER, f"{COPIES} list {VOLUME}").count(" phone-3 ") == len(before)
+        power.switch_on(HOLDER)
+        notes.on(HOLDER, f"printf %s {shlex.quote(shell.script('read_copies.sh'))} >{READER}")
+        assert failure(notes) == ""
+        assert wait_for(lambda: notes.on(HOLDER, "docker ps -q -f name=notes_pad"), 120)
+        assert not is_paused(notes)
+        snapshots = notes.on(KEEPER, f"ls {KEPT}/{VOLUME}/snapshots").split()
+        assert len(snapshots) == 2 * len(backups_of(notes))
+
+    def test_a_killed_schedule_goes_on_and_a_killed_restore_never_looks_complete(self, notes):
+        with large_copy(notes) as file:
+            notes.on(HOLDER, "systemctl kill --signal KILL cloudlet-copies")
+            assert failure(notes) == ""
             checksum = notes.on(HOLDER, f"md5sum {file}")
         bring = f"{COPIES} bring {VOLUME} notes"
         notes.on(
             KEEPER,
             f"""setsid {bring} >/dev/null 2>&1 &
-            until [ -s {BESIDE}/cloudlet.part.*/large ]; do sleep 0.1; done
+            until [ -s {BESIDE}/cloudlet.part.*/files/large ]; do sleep 0.1; done
             kill -9 -$!""",
         )
         try:
@@ -191,12 +226,44 @@ class TestKilledPrograms:
         copy(notes)
 
 
+class TestFaultyPlaces:
+    def test_a_read_only_place_is_named_as_such(self, notes):
+        folder = f"{KEPT}/{VOLUME}"
+        notes.on(KEEPER, f"mount --bind -o ro {folder} {folder}")
+        try:
+            began = time.monotonic()
+            make_due(notes)
+            reason = failure(notes)
+            print(f"named after {time.monotonic() - began:.0f} s")
+        finally:
+            notes.on(KEEPER, f"umount {folder}")
+        assert reason.endswith("so its disk is read-only or damaged")
+        copy(notes)
+
+    def test_a_damaged_snapshot_is_named_and_hides_no_other(self, notes):
+        before, file = backups_of(notes), f"{KEPT}/{VOLUME}/snapshots/{'ab' * 32}"
+        notes.on(KEEPER, f"head -c 500 /dev/urandom >{file} && chmod 644 {file}")
+        try:
+            unread, *listed = backups_of(notes)
+            assert "delete the file snapshots/abababab*" in unread
+            assert listed == before
+            write(notes, "beside-damage")
+            make_due(notes)
+            assert "delete the file snapshots/abababab*" in failure(notes)
+            write(notes, "later")
+            restore(notes).ok()
+            assert note(notes) == "beside-damage 70:71"
+        finally:
+            notes.on(KEEPER, f"rm {file}")
+        copy(notes)
+
+
 def runs_backup_command(lab):
     return "pg_basebackup" in lab.on(STORAGE, f"docker top {CONTAINER} -o pid,comm")
 
 
 class TestABrokenConnection:
-    """The keeper leaves the wifi during two copies: one of a paused service, and one that the
+    """The keeper leaves the wifi during two copies: one of a volume's files, and one that the
     database's command makes."""
 
     @pytest.fixture(scope="class")
@@ -219,8 +286,8 @@ class TestABrokenConnection:
     def test_a_volume_that_was_never_copied_has_no_copies(self, notes):
         assert notes.on(HOLDER, f"{COPIES} newest never_copied") == ""
 
-    def test_only_the_service_without_a_command_is_paused(self, notes, outage):
-        assert is_paused(notes)
+    def test_no_service_is_paused_meanwhile(self, notes, outage):
+        assert not is_paused(notes)
         assert not is_paused(notes, STORAGE)
         assert runs_backup_command(notes)
 

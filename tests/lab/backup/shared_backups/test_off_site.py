@@ -148,8 +148,7 @@ class TestANasAndABucket:
 
     @pytest.mark.parametrize("name", ["photos", "videos"], ids=["sftp", "s3"])
     def test_every_file_is_back(self, album, photos, name, tmp_path):
-        said = album.operations("cp", f"app_{name}:/", str(tmp_path)).ok().output
-        assert "pausing app_album" in said
+        album.operations("cp", f"app_{name}:/", str(tmp_path)).ok()
         assert facts(tmp_path) == facts(photos)
         # A scheduled copy may pause the container, and `docker exec` then fails.
         process = "$(docker inspect -f '{{.State.Pid}}' $(docker ps -q --filter name=app_album))"

@@ -104,7 +104,7 @@ class TestCp:
         read = shlex.join(["docker", "exec", container(lab, player), "cat", f"/music/{NAMES[1]}"])
         assert lab.on(PHONE, f"{read} | sha256sum").split()[0] == facts(here)[NAMES[1]][0]
         assert "copied 0 files" in cp(lab, here, f"{music}:/").ok().output
-        assert f"pausing {player}" in cp(lab, f"{music}:/", tmp_path / "back").ok().output
+        cp(lab, f"{music}:/", tmp_path / "back").ok()
         assert facts(tmp_path / "back") == facts(here)
 
     def test_a_stopped_services_file_is_replaced_only_after_a_yes(

@@ -43,8 +43,9 @@ class TestInterruptedFailure:
     @pytest.mark.parametrize(
         ("step", "cut_power"),
         [
+            ("copying {}_files", False),
             ("{}: stopping its services", False),
-            ("copying {}_files", True),
+            ("last changes of {}_files", True),
             ("{}: watching the new version", False),
             ("putting the old data back into {}_data", False),
             ("putting the old data back into {}_files", True),

@@ -119,7 +119,7 @@ class TestAJobOnAVolumeThatACommandHolds:
 
     def test_no_run_starts_until_an_interrupted_update_has_ended(self, lab, notes):
         notes.release("1.1", 2)
-        with versioned_app.update_until(lab, f"copying {notes.name}_data", notes.name):
+        with versioned_app.update_until(lab, f"last changes of {notes.name}_data", notes.name):
             past_the_next_minute = 70 - time.time() % 60
         assert not wait_for(lambda: runs(lab, notes), past_the_next_minute, pause=2)
         assert "holds the volume" in lab.operations("run", "endless").output

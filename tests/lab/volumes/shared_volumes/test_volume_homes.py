@@ -117,7 +117,7 @@ class TestAKilledMove:
 
     def test_up_starts_the_services_where_their_data_is_complete(self, lab, volumes):
         checksums = {volume: self.fill(lab, OLD, volume) for volume in volumes}
-        moments = (f"stopping {volumes[0]}-reader", "comparing checksums", "starting")
+        moments = (f"stopping {volumes[0]}-reader", "adding the last changes", "starting")
         for volume, when in zip(volumes, moments, strict=True):
             kill_move(lab, volume, NEW, when)
         lab.up().ok()
@@ -125,7 +125,7 @@ class TestAKilledMove:
 
     def test_the_same_command_finishes_the_move(self, lab, volumes):
         target, checksums = "phone-3", {}
-        cases = ((OLD, "copying", 100), (OLD, "checksums are equal", 1), (NEW, "starting", 1))
+        cases = ((OLD, "copying", 100), (OLD, "adding the last changes", 1), (NEW, "starting", 1))
         for volume, (phone, when, megabytes) in zip(volumes, cases, strict=True):
             checksums[volume] = self.fill(lab, phone, volume, megabytes)
             kill_move(lab, volume, target, when)

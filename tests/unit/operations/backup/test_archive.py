@@ -137,7 +137,7 @@ def test_a_backup_of_a_newer_cloudlet_is_not_guessed_at(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as newer:
-        newer.setattr(archive, "FORMAT", 3)
+        newer.setattr(archive, "FORMAT", archive.FORMAT + 1)
         write(a_backup(), tmp_path / "backup", "x")
     with pytest.raises(OperationError, match="not a backup that this version"):
         archive.read(tmp_path / "backup", lambda: "x")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Generator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
@@ -19,9 +19,10 @@ from cloudlet.operations.backup.backup import choose_manager
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import SwarmNode
+from cloudlet.operations.volumes import volume_files
 from cloudlet.operations.volumes.mounted import MountedVolume, PhoneVolume, VolumeInventory
 from components.remote.ssh import Host, PhoneError
-from components.storage.volumes import inventory
+from components.storage.volumes import capture, inventory
 from components.storage.volumes.scan_model import Copy, Inventory, Kind
 from tests.support.operations_samples import lab, manager, node
 
@@ -156,15 +157,15 @@ def saving(monkeypatch: pytest.MonkeyPatch, folder: Path, silent: dict[str, str]
         unreachable=silent,
     )
     monkeypatch.setattr(
-        backup.volume_files,
+        volume_files,
         "describe",
         lambda host, held: archive.BackupVolume(
             name=held.volume.name, stack="page", phone=host.name, owner="0:0", mode="755"
         ),
     )
-    monkeypatch.setattr(
-        backup.volume_files, "download", lambda _host, _held: iter([b"x" * 2_000_000])
-    )
+    running = Mock(files=lambda _: iter([b"x" * 2_000_000]), changes=lambda _: iter([b"y"]))
+    monkeypatch.setattr(backup.saving, "connect", nullcontext)
+    monkeypatch.setattr(capture, "capturing", lambda *_: nullcontext(running))
     made = lab(folder, dict.fromkeys(("phone-1", "phone-2", "phone-3"), "manager"))
     made.stack.file.write_text("config: {}\n")
     monkeypatch.setattr(type(made.stack), "read_state", lambda _: {"deployment": {}})
@@ -187,10 +188,10 @@ def test_backup_prints_which_volumes_it_saved_from_where_and_how_large(
 def test_no_service_is_paused_for_a_backup_whose_swarm_cannot_be_copied(monkeypatch, tmp_path):
     made = saving(monkeypatch, tmp_path, {})
     monkeypatch.setattr(backup.swarm_folder, "download", Mock(side_effect=PhoneError("is full")))
-    monkeypatch.setattr(backup.volume_files, "download", download := Mock(return_value=[]))
+    monkeypatch.setattr(capture, "capturing", capturing := Mock())
     with pytest.raises(PhoneError, match="is full"):
         backup.back_up(made, tmp_path / "backup", print, yes=False)
-    download.assert_not_called()
+    capturing.assert_not_called()
     assert not list(tmp_path.glob("backup*"))
 
 
@@ -275,9 +276,7 @@ def test_the_whole_file_is_on_the_disk_before_it_gets_its_name(monkeypatch, tmp_
 
 def test_a_backup_has_the_image_record_of_each_volume(monkeypatch, tmp_path):
     made = saving(monkeypatch, tmp_path, {})
-    plain = backup.volume_files.describe
-    monkeypatch.setattr(
-        backup.volume_files, "describe", lambda *it: replace(plain(*it), images="e30=")
-    )
+    plain = volume_files.describe
+    monkeypatch.setattr(volume_files, "describe", lambda *it: replace(plain(*it), images="e30="))
     file = backup.back_up(made, tmp_path / "backup", print, yes=False)
     assert archive.read(file, lambda: "correct horse").volumes[0].images == "e30="

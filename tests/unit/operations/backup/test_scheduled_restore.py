@@ -18,10 +18,10 @@ from tests.support.operations_samples import lab
 NOW = datetime(2026, 12, 9, 12, tzinfo=UTC)
 UNREAD = "unread phone-4: it does not answer\n"
 LISTED = f"""{UNREAD}\
-2026-12-09T08:00:00.5Z phone-1 0:0 755 c sftp://two 2048 0 0 - 0 - 0 - 0
-2026-12-05T08:00:00.9Z phone-1 0:0 755 b sftp://two 5000000 7 0 - 0 - 0 - 0
-2026-12-05T08:00:00.9Z phone-1 0:0 755 d sftp://three 5000000 7 0 - 0 - 0 - 0
-2026-12-01T08:00:00.1Z phone-5 0:0 755 a sftp://two 4000000 - 0 - 0 - 0 - 0
+2026-12-09T08:00:00.5Z phone-1 0:0 755 c sftp://two 2048 0 0 - 0 - 0 - - - - 0
+2026-12-05T08:00:00.9Z phone-1 0:0 755 b sftp://two 5000000 7 0 - 0 - 0 - - - - 0
+2026-12-05T08:00:00.9Z phone-1 0:0 755 d sftp://three 5000000 7 0 - 0 - 0 - - - - 0
+2026-12-01T08:00:00.1Z phone-5 0:0 755 a sftp://two 4000000 - 0 - 0 - - - - 0 - 0
 """
 
 
@@ -76,7 +76,7 @@ def test_copies_are_read_after_the_lab_has_declined_backups(monkeypatch, tmp_pat
     made = replace(made, configured=replace(made.configured, backup=None, declines_backup=True))
     used = {"shop_data": MountedVolume(name="shop_data", stack="shop", services=("shop_db",))}
     found = VolumeInventory(held=(), used=used, unreachable={})
-    answers = ["2026-12-01T08:00:00Z phone-2 0:0 755 abc sftp://x 2000 3 0 - 0 - 0 - 0\n", ""]
+    answers = ["2026-12-01T08:00:00Z phone-2 0:0 755 abc sftp://x 2000 3 0 - 0 - 0 - - - - 0\n", ""]
     monkeypatch.setattr(scheduled_restore.mounted, "find", lambda _: found)
     monkeypatch.setattr(scheduled_restore.backup_status, "run", lambda *_, **__: answers.pop(0))
     monkeypatch.setattr(type(made.stack), "read_state", lambda _: {"deployment": {}})

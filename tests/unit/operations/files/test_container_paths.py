@@ -19,7 +19,7 @@ from tests.support.swarm_answers import service, swarm
 def find(_lab, request, _phone):
     if request.volume != "notes_data":
         raise NoSuchVolumeError("no such volume")
-    return Mock()
+    return Mock(copy=Mock(users=()))
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ from unittest.mock import Mock
 import pytest
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.files import copying, place, unpacking
+from cloudlet.operations.files import copying, downloading, place, unpacking
 from cloudlet.operations.files.arguments import parse
 from cloudlet.operations.volumes import homes, listing, set_aside_files
 from components.remote.ssh import PhoneError, connect
@@ -292,8 +292,8 @@ def test_a_copy_that_does_not_fit_sends_nothing(wire, way, monkeypatch):
     write(source, {"song": bytes(50_000)})
     free = 'case $1 in -f) echo 10 4096 ;; *) PATH=${PATH#*:} exec stat "$@" ;; esac'
     wire.phone.program("stat", free)
-    usage = copying.shutil.disk_usage(target)._replace(free=40960)
-    monkeypatch.setattr(copying.shutil, "disk_usage", lambda _: usage)
+    usage = downloading.shutil.disk_usage(target)._replace(free=40960)
+    monkeypatch.setattr(downloading.shutil, "disk_usage", lambda _: usage)
     with pytest.raises(OperationError, match=r"has only 41\.0 kB free, but the copy needs"):
         wire.cp(*sides)
     assert facts(target) == {}
@@ -307,9 +307,9 @@ def paused(wire):
     service = f"""
     case $1 in
     ps) echo abc; exit ;;
-    pause) echo 22 >{wire.volume}/db; echo 22 >{wire.volume}/log; touch {mark}; exit ;;
+    pause) cd {wire.volume}; echo 22 | tee db >log; rm -f db-wal; touch {mark}; exit ;;
     unpause) rm -f {mark}; exit ;;
-    inspect) [ ! -e {mark} ] || echo true; exit ;;
+    inspect) case $3 in *.RW*) echo abc music ;; *) [ ! -e {mark} ] || echo true ;; esac; exit ;;
     esac
     """
     wire.phone.program("docker", service + DOCKER)
@@ -317,28 +317,36 @@ def paused(wire):
 
 
 def test_a_copy_out_of_a_volume_in_use_has_the_files_of_one_moment(wire, back, paused):
-    assert "pausing app_db" in wire.cp("music:/", back, users=["app_db"])
-    assert (back / "db").read_text() == (back / "log").read_text() == "22\n"
+    write(wire.volume, {"db-wal": b"outdated"})
+    wire.cp("music:/", back, users=["app_db"])
+    assert {it.name: it.read_text() for it in back.iterdir()} == {"db": "22\n", "log": "22\n"}
     assert not paused.exists()
+
+
+def test_a_single_database_in_use_arrives_without_a_journal_that_has_gone(wire, back, paused):
+    write(wire.volume, {"db-wal": b"outdated"})
+    wire.cp("music:/db", back / "copy", users=["app_db"])
+    assert {it.name: it.read_text() for it in back.iterdir()} == {"copy": "22\n"}
+
+
+def test_no_service_is_paused_while_the_files_cross_the_wifi(wire, back, paused, monkeypatch):
+    seen = []
+    monkeypatch.setattr(copying.on_computer, "write", lambda *_, **__: seen.append(paused.exists()))
+    wire.cp("music:/", back, users=["app_db"])
+    assert seen == [False] * 3
 
 
 def test_a_copy_of_kept_files_pauses_the_service_too(wire, back, paused, monkeypatch):
     request = dataclasses.replace(parse("music:/", str(back)), only=frozenset({"", "db"}))
     monkeypatch.setitem(globals(), "parse", lambda *_: request)
-    assert "pausing app_db" in wire.cp("music:/", back, users=["app_db"])
+    wire.cp("music:/", back, users=["app_db"])
     assert {it.name: it.read_text() for it in back.iterdir()} == {"db": "22\n"}
 
 
 def test_a_copy_with_nothing_to_send_pauses_nothing(wire, back, paused):
     wire.cp("music:/", back)
-    assert "pausing" not in wire.cp("music:/", back, users=["app_db"])
+    wire.cp("music:/", back, users=["app_db"])
     assert (wire.volume / "db").read_text() == "1"
-
-
-def test_a_copy_fails_if_the_service_has_run_meanwhile(wire, back, paused, monkeypatch):
-    monkeypatch.setattr(copying.on_computer, "write", lambda *_, **__: paused.unlink(True))
-    with pytest.raises(OperationError, match="was unpaused during the copy"):
-        wire.cp("music:/", back, users=["app_db"])
 
 
 def test_a_failed_copy_leaves_no_service_paused(wire, back, paused, monkeypatch):

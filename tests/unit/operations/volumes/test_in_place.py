@@ -138,10 +138,9 @@ def fail(error, *_, **__):
     raise error
 
 
-def test_a_copy_whose_sparse_file_does_not_fit_stops_no_service(lab):
-    with (lab.phone.root / VOLUMES / COPY / "_data/disk.img").open("wb") as sparse:
-        sparse.truncate(500 * 1024**2)
-    free = f'[ "$1" != -f ] || exec echo {400 * 1024**2}'
+def test_a_copy_that_does_not_fit_stops_no_service(lab):
+    (lab.phone.root / VOLUMES / COPY / "_data/film").write_bytes(b"x" * 2 * 1024**2)
+    free = f'[ "$1" != -f ] || exec echo {101 * 1024**2}'
     lab.phone.program("stat", f'{free}\nPATH=${{PATH#*:}} exec stat "$@"')
     with pytest.raises(OperationError, match="but the data needs"):
         lab.put_back()

@@ -100,4 +100,8 @@ def test_the_volumes_of_jobs_and_stopped_services_are_declared_unless_they_are_r
         service("photos", {"type": "nfs"}),
     ]
     stack = StackSpec(name="shop", services={it.name: it for it in services})
-    assert declared([stack], "phone-1") == ["data data", "dumps dumps", "log log@phone-1"]
+    assert declared([stack], "phone-1") == [
+        "data data shop",
+        "dumps dumps shop",
+        "log log@phone-1 shop",
+    ]

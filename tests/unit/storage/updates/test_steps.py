@@ -171,6 +171,9 @@ class World:
         self.is_started = False
         self.moment()
 
+    def prepare(self, _volume, _name, phone, _purpose):
+        self.need(phone)
+
     def keep(self, volume, name, phone, purpose):
         is_replaced, self.purposes[name] = purpose is not Purpose.BEFORE_UPDATE, purpose
         self.at_home(phone)
@@ -214,7 +217,7 @@ class World:
         self.start(number_of(self.journal.old))
         return ""
 
-    def is_full(self, _volume, _phone):
+    def is_full(self, _phone):
         return False
 
     def start_present(self):

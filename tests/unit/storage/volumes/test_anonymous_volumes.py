@@ -1,14 +1,12 @@
 """The copy of an anonymous volume through this computer, with the real scripts."""
 
 from dataclasses import replace
-from types import SimpleNamespace
 
 import pytest
 
-from components.remote import shell
 from components.remote.ssh import connect
 from components.services.unnamed_data import UnnamedData
-from components.storage.volumes import anonymous_volumes
+from components.storage.volumes import anonymous_volumes, capture
 from components.storage.volumes.replacing import VolumeReplacement
 from tests.support import ssh_server
 from tests.support.file_trees import facts, write
@@ -20,11 +18,7 @@ pytestmark = pytest.mark.integration
 
 def test_the_files_reach_a_volume_on_another_phone(phone, tmp_path, monkeypatch):
     with_volumes(phone, monkeypatch)
-    monkeypatch.setattr(
-        anonymous_volumes, "connect", lambda host: connect(host, ssh_server.PASSWORD)
-    )
-    streamed = SimpleNamespace(**vars(shell) | {"script": lambda it: phone.text(shell.script(it))})
-    monkeypatch.setattr(anonymous_volumes, "shell", streamed)
+    monkeypatch.setattr(capture, "connect", lambda host: connect(host, ssh_server.PASSWORD))
     with WiredPhone(phone).served(tmp_path) as wired:
         source = wired.volume.parents[1] / "anonymous/_data"
         write(source, {"base/rows": b"ada"})

@@ -77,7 +77,7 @@ class Phones:
             raise PhoneError("cannot read the copies")
         if task.startswith("newest") and self.copy_by and arguments[1] in ("", self.copy_by):
             made = datetime.now(UTC) - timedelta(hours=3, minutes=5)
-            rest = f"70:70 700 abc sftp://x {self.size} 1 0 - 0 {self.machine} 0 -"
+            rest = f"70:70 700 abc sftp://x {self.size} 1 0 - 0 {self.machine} 0 - - - -"
             return f"{made:%Y-%m-%dT%H:%M:%S}.5Z {self.copy_by} {rest} {made.timestamp():.0f}"
         if task == "room":
             free = self.room[host.name][0] * 1024
@@ -417,7 +417,7 @@ def test_old_copies_whose_password_is_gone_are_named_with_the_setting_that_reads
 ):
     running.off, running.copy_by = {"b", "c"}, "b"
     refusal = PhoneError(f"a: cannot read the copies of {DATA}: this phone {advice.NO_SETTINGS}")
-    monkeypatch.setattr(inventory, "newest_scheduled", Mock(side_effect=refusal))
+    monkeypatch.setattr(inventory, "_scheduled", Mock(side_effect=refusal))
     said = up_without_copies(running, names="a")["doubts"][DATA]
     assert "write cloudlet:backup into the lab's file again" in said
 

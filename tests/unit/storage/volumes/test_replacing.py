@@ -14,6 +14,7 @@ from components.remote.ssh import PhoneError
 from components.storage.updates import data
 from components.storage.volumes import on_phones, replacing
 from components.storage.volumes.replacing import NoRoomError, Room, VolumeReplacement
+from tests.support import captures
 from tests.support.fake_phone import wait_for
 from tests.support.volume_phone import HOST, VOLUMES, listed, with_volumes
 
@@ -152,9 +153,9 @@ def test_no_volume_changes_if_one_of_two_cannot(phone, volumes):
 def test_a_failed_transfer_stops_no_service_and_frees_its_disk(volumes):
     def fails():
         stage()
-        raise PhoneError("the checksums differ")
+        raise PhoneError("the connection broke")
 
-    with pytest.raises(PhoneError, match="checksums"):
+    with pytest.raises(PhoneError, match="connection broke"):
         run(stage=fails, writers=SimpleNamespace(stop=pytest.fail))
     assert (contents(volumes / "data"), unfinished()) == (OLD, {})
 
@@ -188,18 +189,19 @@ def test_what_a_failed_restore_of_an_older_release_left_is_set_aside(phone, volu
 
 def test_a_repeated_rollback_keeps_the_new_versions_data(phone, volumes):
     for _ in range(2):
-        data.put_back(SOURCE, HOST, "data", "app", HOST, "0")
+        data.put_back(SOURCE, HOST, data.rolled_back("data", "app", HOST, "0"), print)
     found = {name: contents(volumes / name) for name in listed(phone)}
     assert found == {"data": NEW, SOURCE: NEW, "data.moved-19700101-000000": OLD}
 
 
 def test_a_copy_under_way_is_listed_and_an_undo_ends_it(phone, volumes):
-    phone.program("cp", 'mkdir "$3"; for _ in $(seq 300); do sleep 0.1; done; touch "$STATE/end"')
+    slow = 'touch "$STATE/begun"; for _ in $(seq 300); do sleep 0.1; done; touch "$STATE/end"'
+    phone.program("tar", f"case $1 in --version) echo GNU ;; -C) {slow} ;; esac")
     name = "data.moved-slow"
     words = data.SCRIPT, "keep", "data", name, "app", "before-update"
     copying = threading.Thread(target=phone.run, args=words)
     copying.start()
-    assert wait_for((volumes / name / "cloudlet.part.update").exists)
+    assert wait_for((phone.state / "begun").exists)
     assert [*unfinished()] == [name]
     assert name not in listed(phone)
     data.drop(HOST, name)
@@ -213,19 +215,18 @@ def test_the_image_record_stays_with_files_that_are_renamed(volumes):
     assert [contents(volumes / it) for it in ("data", kept)] == [NEW, OLD]
 
 
-def test_the_image_record_travels_with_a_backup_or_a_move(phone, volumes):
+def test_the_image_record_travels_beside_the_one_tar_of_a_backup_file(phone, volumes):
     owner, mode, _, images = phone.succeeds("volume.sh", "look", SOURCE).split()
     assert base64.b64decode(images).decode() == NEW[1]
-    tar = phone.succeeds("volume.sh", "take", SOURCE).encode()
+    tar = phone.sh(f"tar -C {volumes / SOURCE}/_data -c .").stdout.encode()
     unpack = ("volume.sh", "unpack", "data", "app", owner, mode)
     run(stage=lambda: phone.takes(tar, *unpack, ENCODED_IMAGES=images))
     assert contents(volumes / "data") == NEW
 
 
 @pytest.mark.parametrize("length", [512, 513])
-def test_the_image_record_travels_inside_a_scheduled_copy(phone, volumes, length):
+def test_the_image_record_travels_with_the_changes(phone, volumes, length):
     (volumes / SOURCE / "cloudlet.images").write_text("x" * length)
-    tar = phone.succeeds("volume.sh", "take", SOURCE, WITH_IMAGES="yes").encode()
-    run(stage=lambda: phone.takes(tar, "volume.sh", "unpack", "data", "app", "0:0", "755"))
+    run(stage=lambda: captures.send(phone, SOURCE, "data"))
     assert contents(volumes / "data") == (NEW[0], "x" * length)
     assert [it.name for it in (volumes / "data/_data").iterdir()] == ["rows"]

@@ -9,7 +9,7 @@ import re
 import sys
 from pathlib import Path
 
-# As in scripts/include/attributes.sh. Other names, such as SELinux's labels, belong to the phone.
+# As in scripts/include/changes.sh. Other names, such as SELinux's labels, belong to the phone.
 _CARRIED = re.compile(r"user\.|trusted\.|system\.posix_acl_|security\.(capability|NTACL)$")
 
 
