@@ -141,6 +141,12 @@ def _data_options(command: argparse.ArgumentParser) -> None:
     )
     command.add_argument("--runs", type=count, default=3)
     command.add_argument(
+        "--database", type=count, default=15, metavar="MB", help="PostgreSQL's size (default: 15)"
+    )
+    command.add_argument(
+        "--rate", type=count, default=10, help="its transactions a second (default: 10)"
+    )
+    command.add_argument(
         "--wifi", type=float, default=0, metavar="MBIT", help="each phone's speed, in Mbit/s"
     )
 
@@ -253,9 +259,11 @@ def _data(arguments: argparse.Namespace) -> None:
         for kind in arguments.kinds
         for size in arguments.sizes
     ]
-    phones, rows = data.phones_for(arguments.operations), list[data.Row]()
+    operations, rows = arguments.operations, list[data.Row]()
+    phones = data.phones_for(operations)
+    database = data.Database(megabytes=arguments.database, rate=arguments.rate)
     try:
-        for row in data.loop(cluster, speeds, arguments.operations, samples, arguments.runs):
+        for row in data.loop(cluster, speeds, operations, samples, arguments.runs, database):
             rows.append(row)
             echo(data.line([row]))
             step = f"{row.operation}, {row.sample}{f', {speeds}' if speeds else ''}"

@@ -15,7 +15,18 @@ from statistics import median
 
 from bench.cluster import Cluster
 from bench.data_files import Sample
-from bench.data_lab import FILES, HOME, OTHER, STACK, VOLUME, DataLab, Timed, cloudlet, shell
+from bench.data_lab import (
+    FILES,
+    HOME,
+    OTHER,
+    STACK,
+    VOLUME,
+    Database,
+    DataLab,
+    Timed,
+    cloudlet,
+    shell,
+)
 from bench.measure import Measured
 from bench.network import Speeds
 
@@ -31,6 +42,7 @@ _HEAD = (
     "time",
     "of twice the baseline plus 3 s",
     "pause",
+    "further disk",
     "processor time",
     "peak memory",
 )
@@ -44,6 +56,10 @@ class Row:
     sample: Sample
     ours: Timed
     baseline: Measured
+
+
+# Each measurement's name, with cloudlet's result and the baseline's.
+type _Rows = Iterator[tuple[str, Timed, Timed]]
 
 
 class _Operations:
@@ -64,61 +80,63 @@ class _Operations:
         for phone in (HOME, OTHER)[: self._lab.phones]:
             self._lab.on(phone, _TIDY)
 
-    def cp_in(self) -> tuple[Timed, Timed]:
+    def cp_in(self) -> _Rows:
         lab = self._lab
         lab.on(HOME, _EMPTY)
         ours = lab.timed(cloudlet("cp", self._source, f"{VOLUME}:/"))
-        return ours, lab.timed(self._upload(_UNPACK))
+        yield "cp-in", ours, lab.timed(self._upload(_UNPACK))
 
-    def cp_out(self) -> tuple[Timed, Timed]:
+    def cp_out(self) -> _Rows:
         lab = self._lab
         ours = lab.timed(cloudlet("cp", f"{VOLUME}:/", self._out / "cloudlet"))
         unpack = shlex.join(["tar", "-C", str(self._out), "-xf", "-"])
-        return ours, lab.timed(shell(f"{lab.ssh(HOME, _PACK)} | {unpack}"))
+        yield "cp-out", ours, lab.timed(shell(f"{lab.ssh(HOME, _PACK)} | {unpack}"))
 
-    def backup(self) -> tuple[Timed, Timed]:
+    def backup(self) -> _Rows:
+        """A backup file, and its restore."""
         lab = self._lab
         ours = lab.timed(cloudlet("backup", "--file", self._out / "backup"))
-        return ours, lab.timed(shell(f"{lab.ssh(HOME, _PACK)} >{self._file}"))
-
-    def restore(self) -> tuple[Timed, Timed]:
-        lab = self._lab
-        self.backup()
+        yield "backup", ours, lab.timed(shell(f"{lab.ssh(HOME, _PACK)} >{self._file}"))
         ours = lab.timed(cloudlet("restore", self._out / "backup", "--volumes", VOLUME))
-        return ours, lab.timed(shell(f"{lab.ssh(HOME, _UNPACK)} <{self._file}"))
+        yield "restore", ours, lab.timed(shell(f"{lab.ssh(HOME, _UNPACK)} <{self._file}"))
 
-    def move(self) -> tuple[Timed, Timed]:
+    def move(self) -> _Rows:
         ours = self._lab.timed(cloudlet("move", VOLUME, OTHER))
+        self.tidy()
         self._lab.run(cloudlet("move", VOLUME, HOME))
-        return ours, self._to_other_phone()
+        self.tidy()
+        yield "move", ours, self._to_other_phone()
 
-    def update(self) -> tuple[Timed, Timed]:
-        """An `up` with a new image: the pre-update backup, and the 15 s for which it watches."""
-        self._lab.publish_version()
-        return self._lab.timed(cloudlet("up")), self._on_same_phone()
+    def update(self) -> _Rows:
+        """An `up` with a new image has a pre-update backup, and watches for 15 s. The second one
+        builds on the backup of the first."""
+        lab, baseline = self._lab, self._on_same_phone()
+        self.tidy()
+        for name in ("first update", "further update"):
+            lab.publish_version()
+            yield name, lab.timed(cloudlet("up")), baseline
+        yield "rollback", lab.timed(cloudlet("update", STACK, "--undo")), baseline
 
-    def rollback(self) -> tuple[Timed, Timed]:
-        self._lab.publish_version()
-        self._lab.run(cloudlet("up"))
-        return self._lab.timed(cloudlet("update", STACK, "--undo")), self._on_same_phone()
-
-    def scheduled(self) -> tuple[Timed, Timed]:
-        """The first scheduled backup that has the files."""
-        lab = self._lab
-        lab.on(HOME, _EMPTY)
-        lab.configure(backup={"every": "24h"})
+    def scheduled(self) -> _Rows:
+        """The first scheduled backup that has the files, the next one, and a restore of that."""
+        lab, baseline = self._lab, self._to_other_phone()
+        self.tidy()
+        lab.backup = {"every": "24h"}
+        lab.configure()
         lab.run(cloudlet("up"))
         # The phone's own loop would make the backup at a time of its choice.
         lab.on(HOME, "rc-service cloudlet-copies stop")
-        self.fill()
-        ours = lab.timed(shell(lab.ssh(HOME, f"sh {_COPIES}/copies.sh now")))
-        lab.on(HOME, f"grep -x failed= {_COPIES}/status/{VOLUME}")
+        lab.on(OTHER, "rm -rf /var/lib/cloudlet-copies/volumes/*")
+        for name in ("first scheduled", "further scheduled"):
+            yield name, lab.timed(shell(lab.ssh(HOME, f"sh {_COPIES}/copies.sh now"))), baseline
+            lab.on(HOME, f"grep -x failed= {_COPIES}/status/{VOLUME}")
+        yield "scheduled restore", lab.timed(cloudlet("restore", "--volumes", VOLUME)), baseline
+        lab.backup = False
         lab.configure()
         lab.run(cloudlet("up"))
         lab.on(OTHER, "rm -rf /var/lib/cloudlet-copies")
-        return ours, self._to_other_phone()
 
-    def mirror(self) -> tuple[Timed, Timed]:
+    def mirror(self) -> _Rows:
         """The `up` that deploys a second stack, which mounts the files' folder."""
         lab = self._lab
         lab.configure(mirror=self._source)
@@ -126,7 +144,7 @@ class _Operations:
         lab.configure()
         lab.run(cloudlet("up"))
         lab.run(cloudlet("delete-volume", f"site_dir-{self._source.name}"))
-        return ours, lab.timed(self._upload(_UNPACK))
+        yield "mirror", ours, lab.timed(self._upload(_UNPACK))
 
     def _upload(self, script: str) -> list[str]:
         pack = shlex.join(["tar", "-C", str(self._source), "-cf", "-", "."])
@@ -140,14 +158,12 @@ class _Operations:
         return self._lab.timed(shell(self._lab.ssh(HOME, f"cp -a {FILES} {_SCRATCH}")))
 
 
-OPERATIONS: dict[str, Callable[[_Operations], tuple[Timed, Timed]]] = {
+OPERATIONS: dict[str, Callable[[_Operations], _Rows]] = {
     "cp-in": _Operations.cp_in,
     "cp-out": _Operations.cp_out,
     "backup": _Operations.backup,
-    "restore": _Operations.restore,
     "move": _Operations.move,
     "update": _Operations.update,
-    "rollback": _Operations.rollback,
     "scheduled": _Operations.scheduled,
     "mirror": _Operations.mirror,
 }
@@ -164,10 +180,12 @@ def loop(
     operations: Sequence[str],
     samples: Sequence[Sample],
     runs: int,
+    database: Database,
 ) -> Iterator[Row]:
     """Starts a lab, and yields each run of each operation on each sample."""
     with tempfile.TemporaryDirectory(dir=cluster.folder) as folder:
-        lab, source = DataLab(cluster, phones_for(operations), Path(folder)), Path(folder, "public")
+        lab = DataLab(cluster, phones_for(operations), Path(folder), database)
+        source = Path(folder, "public")
         lab.limit(speeds)
         on_files = _Operations(lab, source)
         for sample in samples:
@@ -175,8 +193,8 @@ def loop(
             on_files.fill()
             for operation in [*operations] * runs:
                 on_files.tidy()
-                ours, baseline = OPERATIONS[operation](on_files)
-                yield Row(operation=operation, sample=sample, ours=ours, baseline=baseline.measured)
+                for name, ours, baseline in OPERATIONS[operation](on_files):
+                    yield Row(operation=name, sample=sample, ours=ours, baseline=baseline.measured)
             shutil.rmtree(source)
 
 
@@ -193,6 +211,7 @@ def line(runs: Sequence[Row]) -> str:
         f"{seconds:.1f} s ({baseline:.1f})",
         f"{seconds / (2 * baseline + 3):.2f}",
         f"{median(run.ours.pause for run in runs):.1f} s",
+        f"{median(run.ours.disk_mb for run in runs):.0f} MB",
         "{:.1f} s ({:.1f})".format(*both("cpu_seconds")),
         "{:.0f} MB ({:.0f})".format(*both("peak_mb")),
     )

@@ -44,7 +44,8 @@ def test_the_table_has_the_medians_of_each_size_beside_the_baselines():
     small, large = data.table(rows).splitlines()[2:]
     assert small.startswith("| backup, large-random, 100 MB | 1.0 s (1.0) |")
     assert large == (
-        "| backup, large-random, 1000 MB | 4.0 s (1.0) | 0.80 | 2.0 s | 1.0 s (1.0) | 300 MB (5) |"
+        "| backup, large-random, 1000 MB | 4.0 s (1.0) | 0.80 | 2.0 s | 0 MB | 1.0 s (1.0) "
+        "| 300 MB (5) |"
     )
 
 
