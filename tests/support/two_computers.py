@@ -171,7 +171,7 @@ class Household:
         self.phone.round()
         if self.nas_answers:
             self.saved, self.is_nas_newer = {*self.owed}, True
-            assert not self.phone.problems(), "a healthy lab has a problem"
+            assert not (found := self.phone.problems()), f"a healthy lab has a problem: {found}"
 
     def back_up_to_file(self):
         self.file, self.records = {}, {}

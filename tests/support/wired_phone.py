@@ -2,13 +2,13 @@
 
 import contextlib
 import math
+import re
 import threading
 from unittest.mock import patch
 
 import paramiko
 
 from components.remote import shell
-from components.remote.shell import script as original_script
 from components.remote.ssh import Host
 from tests.support import ssh_server
 from tests.support.fake_phone import wait_for
@@ -75,10 +75,12 @@ class WiredPhone:
     @contextlib.contextmanager
     def served(self, folder):
         key = paramiko.PKey.from_path(private_key(folder / "host"))
+        script = shell.script
 
         def with_own_folders(*arguments):
-            text = original_script(*arguments).replace("=/run/", f"={self.phone.root}/run/")
-            return text.replace(":-/var/lib/docker}", f":-{self.phone.root}/var/lib/docker}}")
+            text = script(*arguments).replace("=/run/", f"={self.phone.root}/run/")
+            # A phone that this one replaces may have put in its own folder.
+            return re.sub(r":-[^}\n]*(/var/lib/docker})", rf":-{self.phone.root}\1", text)
 
         with (
             patch.object(shell, "script", with_own_folders),
