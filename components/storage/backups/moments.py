@@ -35,17 +35,17 @@ def choose(
             for other in backup.volumes & suitable.keys():
                 chosen.setdefault(other, by_moment[other][backup.moment])
     # An older backup that still does not fit only loses data.
-    return chosen | {volume: suitable[volume][0] for volume in misfits(chosen)}
+    return chosen | {volume: suitable[volume][0] for volume in chosen if _missed_by(volume, chosen)}
+
+
+def _missed_by(volume: str, chosen: Mapping[str, Snapshot]) -> list[str]:
+    """Returns the volumes that belong to the moment of this one's backup, but get another."""
+    backup = chosen[volume]
+    others = backup.volumes & chosen.keys()
+    return [other for other in others if chosen[other].moment != backup.moment]
 
 
 def misfits(chosen: Mapping[str, Snapshot]) -> list[str]:
     """Returns the volumes whose backup was to be made together with another one, but was not."""
-    return sorted(
-        {
-            name
-            for volume, backup in chosen.items()
-            for other in backup.volumes & chosen.keys()
-            if chosen[other].moment != backup.moment
-            for name in (volume, other)
-        }
-    )
+    pairs = ((volume, other) for volume in chosen for other in _missed_by(volume, chosen))
+    return sorted({name for pair in pairs for name in pair})

@@ -72,3 +72,13 @@ def test_no_volume_goes_back_to_a_moment_that_the_other_does_not_get():
         "files": [backup(21, "c"), backup(10, "a")],
     }
     assert chosen(listed)[0] == {"db": 30, "files": 21}
+
+
+def test_a_volume_with_only_old_backups_does_not_split_the_others():
+    all_three = backup(10, "a", {"db", "files", "old"})
+    listed = {
+        "db": [backup(30, "c"), backup(20, "b"), all_three],
+        "files": [backup(20, "b"), all_three],
+        "old": [all_three],
+    }
+    assert chosen(listed)[0] == {"db": 20, "files": 20, "old": 10}
