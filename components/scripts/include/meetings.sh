@@ -45,7 +45,13 @@ offer() {
 }
 
 # take_invitation STACK: fails if there is none
-take_invitation() { [ -e "$MEETINGS/$1/inbox/invite" ] && rm -rf "$MEETINGS/$1/inbox/invite"; }
+take_invitation() {
+	local inbox="$MEETINGS/$1/inbox"
+	[ -e "$inbox/invite" ] || return
+	# These are of an earlier meeting. A rename keeps the time at which the sender was ready.
+	find "$inbox" -maxdepth 1 -name 'left.*' ! -newer "$inbox/invite" -exec rm -rf {} + || true
+	rm -rf "$inbox/invite"
+}
 
 # volumes_on URL STACK: prints the stack's volumes that this other phone offers, and that are not here
 volumes_on() {

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 from datetime import datetime, timedelta
@@ -406,3 +407,14 @@ def test_a_retry_leaves_the_stacks_other_volumes_alone_until_it_succeeds(phone: 
         assert phone.read(f"{HELD}/status/log") == healthy
     phone.succeeds(PROGRAM, "now", "due")
     assert phone.read(f"{HELD}/status/log") != healthy
+
+
+@pytest.mark.parametrize(("ready", "is_over"), [(100, False), (300, True)])
+def test_only_a_phone_that_has_left_this_meeting_ends_the_wait(phone, ready, is_over):
+    inbox = phone.root / "run/cloudlet-meetings/shop/inbox"
+    for name, made in {"invite": 200, "left.rows.0123456789abcdef": ready}.items():
+        (inbox / name).mkdir(parents=True)
+        os.utime(inbox / name, (made, made))
+    commands = "foreign=rows; take_invitation shop; is_wait_over shop"
+    done = phone.sh(phone.text(calling(shell.script(PROGRAM), commands)))
+    assert (done.returncode == 0, done.stderr) == (is_over, "")
