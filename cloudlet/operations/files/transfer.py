@@ -63,7 +63,8 @@ class Transfer:
                 yield bar
         except CloudletError as error:
             raise OperationError(
-                f"{error}\nNo file is half written. The same command copies what is still missing"
+                f"{error}\nNo file is half written, but one that was in use may be inconsistent. "
+                "The same command copies what is still missing"
             ) from None
         self._report(plan, bar, where)
 
