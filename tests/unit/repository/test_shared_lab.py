@@ -59,7 +59,11 @@ def fake(tmp_path, monkeypatch):
             return harness.Run(status=0, output="", seconds=0)
 
         def configure(self):
-            self.config.write_text(yaml.safe_dump({"config": {"cloudlet:stacks": {}}}))
+            config = {"cloudlet:phones": {"phone-1": {}}, "cloudlet:stacks": {}}
+            self.config.write_text(yaml.safe_dump({"config": config}))
+
+        def on(self, phone, command):
+            return ""
 
         def up(self):
             assert self.value("stacks") == {}
