@@ -11,24 +11,21 @@ import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, DiffResult, Resource
 from pulumi.output import UNKNOWN
 
-from components.base.errors import CloudletError
 from components.dynamic import Provider, echo_once, lab_lock, reporting_phone_errors
 from components.dynamic.props import PREVIEW, HostProps, SwarmProps
 from components.dynamic.revisions import LINEAGE, newest
-from components.images.versions.update_record import Stage
 from components.project import run_limit
 from components.project.hints import hint
 from components.project.program_terms import setting_name
 from components.pulumi_compat import recorded_inputs
 from components.remote import host_cache
-from components.remote.engine_api import Engine
 from components.remote.parallel import map_all
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import Access, hosts_of, leader_of, manager_of
 from components.services.stopping import stop_all
 from components.storage.downgrades import image_records
-from components.storage.updates import journal, services, steps
-from components.storage.updates.swarm_lab import Site, SwarmLab
+from components.storage.updates import interrupted
+from components.storage.updates.swarm_lab import Site
 
 from . import joining, leaving
 
@@ -130,27 +127,11 @@ def _stop_tasks(props: _Inputs, hosts: Sequence[Host]) -> str:
     """Stops all tasks gracefully, because leaving the swarm would kill them. Returns the leader's
     name, or an empty string if there is no leader or a manager cannot be reached."""
     with reporting_phone_errors(), manager_of(props) as manager:
-        _end_rollbacks(props, hosts, manager)
-        image_records.record_or_warn(manager, {host.name: host for host in hosts}, echo_once)
+        by_name = {host.name: host for host in hosts}
+        # Nothing but the swarm knows that a rollback has restored only some volumes of its stack.
+        site = Site(hosts=by_name, manager=partial(manager_of, props), echo=echo_once)
+        interrupted.end_each(site, lambda _: True)
+        image_records.record_or_warn(manager, by_name, echo_once)
         stop_all(manager, hosts)
         return leader_of(manager)[1]
     return ""
-
-
-def _end_rollbacks(props: _Inputs, hosts: Sequence[Host], manager: Engine) -> None:
-    """Ends each rollback that may have restored only some of its stack's volumes. Nothing but the
-    swarm knows of that."""
-    by_name = {host.name: host for host in hosts}
-    site = Site(hosts=by_name, manager=partial(manager_of, props), echo=echo_once)
-    for stack, written in journal.read_all(manager).items():
-        if written.update.stage is Stage.RESTORING and services.held(manager, written):
-            try:
-                if owned := journal.take_over(manager, stack):
-                    steps.roll_back(owned.update, SwarmLab(site=site, journal=owned))
-            except CloudletError as error:
-                update = written.update
-                copies = " ".join(steps.copy_name(name, update.began) for name in update.volumes)
-                echo_once(
-                    f"warning: the rollback of {stack} cannot end, so its volumes may not fit "
-                    f"together: {error}. `{hint('restore', volumes=copies)}` ends it later"
-                )

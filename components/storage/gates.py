@@ -19,6 +19,7 @@ from components.base.errors import CloudletError
 from components.base.hook_threads import in_thread
 from components.compose import StackSpec
 from components.compose.identifiers import PROXY_STACKS
+from components.dynamic import program_state
 from components.history import notes
 from components.images.versions.image_facts import Registries
 from components.images.versions.lock_file import LockFile, unfinished
@@ -29,6 +30,8 @@ from components.remote import host_cache
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of
 from components.services.stack_order import StackOrder, in_dependency_order
+from components.state.records import Saved
+from components.state.storage import DeployedVolumes
 
 from .cluster import Cluster
 from .downgrades import downgrade_inputs
@@ -107,6 +110,9 @@ class Gates:
         self._is_real = not pulumi.runtime.is_dry_run() and not pulumi_compat.is_mocked()
         self._updating = run_options.current().updating
         self._first = plan.with_needs(self._updating)
+        if self._is_real:
+            # As an Output, so that Pulumi waits for it before it deletes anything.
+            pulumi.Output.from_input(self._end_removed(program_state.reader()))
 
     def know(self, spec: StackSpec) -> None:
         """Lets the other stacks' checks consider a stack that this run does not start."""
@@ -212,6 +218,26 @@ class Gates:
                 f"the update of {stack} needs all its services, but this run has not deployed all; "
                 f"run `{hint('up')}` for the whole stack"
             )
+
+    async def _end_removed(self, read_state: Callable[[], Saved]) -> None:
+        """Ends the unfinished updates of the stacks that have left the files, or have lost their
+        last volume."""
+        declared, limit = self._swarm.stacks, run_limit.current()
+        await declared.complete
+        if declared.may_lack_stacks or not DeployedVolumes.all(await in_thread(read_state)):
+            return
+        # A rollback must not run beside the stack's rollouts. One that fails reports that itself.
+        without_data = [name for name, spec in self._specs.items() if not _has_versions(spec)]
+        ids = (self.stacks[name].service_ids.future() for name in without_data)
+        await asyncio.gather(*ids, return_exceptions=True)
+
+        def is_removed(stack: str) -> bool:
+            return not limit.waits(stack) and (stack in without_data or stack not in self._specs)
+
+        try:
+            await in_thread((await self._admission).end_removed, is_removed)
+        except PhoneError as error:
+            pulumi.warn(f"the unfinished updates cannot be read: {error}")
 
     async def _check_versions(self, spec: StackSpec, planned: Sequence[PlannedService]) -> Ruling:
         decision = await in_thread((await self._admission).admit, spec, planned)

@@ -61,6 +61,7 @@ from components.storage.updates import attempt, journal, pulling, services, watc
 from components.storage.updates.admission import Admission, Decision
 from components.storage.updates.swarm_lab import Site
 from components.storage.updates.trial import taking_part
+from components.storage.volumes import in_swarm
 from components.storage.volumes.volume_homes import VolumesProvider
 from tests.support.compose_app import ROLLOUT
 
@@ -626,6 +627,7 @@ class ImitatedLab:
         first, held = order.with_needs(options.updating), set()
         site = Site(hosts=self.hosts, manager=self._manager, echo=self._say, now=self.now)
         admission = Admission(site, check, options, first)
+        admission.end_removed(lambda stack: stack not in self.specs)
         for names in (first, [name for name in order.order if name not in first]):
             decisions = {name: self._admit(admission, self.specs[name]) for name in names}
             refused = (self.specs[name] for name in names if decisions[name] is None)
@@ -729,8 +731,8 @@ class ImitatedLab:
 
     def _stop_predecessors(self, spec):
         volumes = {name for it in spec.services.values() for name in it.pinned_volumes}
-        for name in self._handed_over() & self.tasks.keys():
-            if self.tasks[name][1] in volumes:
+        for name in self._handed_over() & self.swarm.keys():
+            if in_swarm.mounted(self.swarm[name], volumes):
                 holds.begin(self.swarm[name], holds.Hold.HANDOVER)
 
     def _wanted(self, spec, service):
@@ -746,8 +748,10 @@ class ImitatedLab:
             {"Type": "volume", "Source": it.source, "Target": it.target, "ReadOnly": it.read_only}
             for it in service.mounts
         ]
+        ports = [{"Protocol": it.protocol, "TargetPort": it.target} for it in service.ports]
         return {
             "Name": name,
+            "EndpointSpec": {"Ports": ports} if ports else {},
             "Labels": {NAMESPACE_LABEL: spec.name} | stopped,
             "Mode": {"Replicated": {"Replicas": service.started_replicas}},
             "TaskTemplate": {"ContainerSpec": {"Image": self.planned[name], "Mounts": mounts}},

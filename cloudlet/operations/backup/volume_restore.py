@@ -123,7 +123,7 @@ def restore_and_move(
                 f"{error}\nBefore a new version can start, `{start}` must put the volume on a phone"
             ) from None
 
-    with homes.locked(move.lab, move.echo):
+    with homes.locked(move.lab, move.group.volumes, move.echo):
         move.run(
             _others(move, [replacement.volume for replacement in restored]),
             restored,

@@ -1,6 +1,6 @@
 """Queries a manager for the swarm's services, tasks and nodes."""
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
@@ -154,8 +154,8 @@ class SwarmSnapshot:
     """The tasks in Swarm's history, oldest first."""
     other_tasks: Sequence[Task] = ()
     """The rest: tasks that are stopping or lost their phone, and a job's starting ones."""
-    updating: Collection[str] = ()
-    """The stacks that have an unfinished update."""
+    updating: Mapping[str, journal.Journal] = field(default_factory=dict[str, journal.Journal])
+    """The unfinished updates, by stack."""
     # The responses to /services and /tasks. They are parsed again if a task's state is corrected.
     service_objects: Sequence[ServiceObject] = field(default=(), compare=False, repr=False)
     task_objects: Sequence[TaskObject] = field(default=(), compare=False, repr=False)
@@ -227,7 +227,7 @@ def read_from(host: Host, seconds: float = LIST_TIMEOUT_SECONDS) -> SwarmSnapsho
     with engine(host, seconds) as client:
         services, tasks = client.get("/services", status=True), client.get("/tasks")
         snapshot = parse(services, tasks, nodes.parse(client.get("/nodes")))
-        return replace(snapshot, updating=[*journal.read_all(client)])
+        return replace(snapshot, updating=journal.read_all(client))
 
 
 def parse(

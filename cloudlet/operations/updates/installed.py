@@ -33,6 +33,16 @@ def in_files(app: RunningLab) -> dict[str, str]:
     return images
 
 
+def is_in_files(app: RunningLab, update: Update) -> bool:
+    """Returns false if the files name a different image than the update for one of its services."""
+    images = in_files(app)
+    return all(
+        is_same_image(images[name], new.reference())
+        for name, new in update.new.items()
+        if name in images
+    )
+
+
 def check(app: RunningLab, images: Mapping[str, str]) -> VersionVerdict:
     """Checks whether these images would be a downgrade for the stack's volumes."""
     with app.manager() as manager:

@@ -20,14 +20,16 @@ from components.storage.downgrades.image_history import contrast, is_same_image
 from components.storage.failover import stores
 from components.storage.updates import data, journal, plan, steps, watching
 from components.storage.updates.health import Rules
+from components.storage.updates.swarm_lab import not_rolled_back
 
 from . import installed, pages, undo
 from .running_lab import RunningLab
 from .services import RunningService
 
 
-def install(app: RunningLab, update: Update, began: int) -> None:
-    """Gives the stack the update's new images. ``began`` names any backup that `up` must make.
+def install(app: RunningLab, update: Update, began: int, *, may_have_served: bool = False) -> None:
+    """Gives the stack the update's new images. ``began`` names any backup that `up` must make. An
+    interrupted update that ``may_have_served`` is not rolled back.
 
     Raises:
         OperationError, PhoneError: the new version does not run.
@@ -39,6 +41,8 @@ def install(app: RunningLab, update: Update, began: int) -> None:
     app.allow_start()
     try:
         if not app.up(began=began, long_starts=update.health_checked):
+            if may_have_served:
+                raise OperationError(f"The update of {app.stack} has failed, for the reason above")
             raise _after_failed_up(app, update, before, running)
         if (fault := _mismatch(app, update)) and not _touched(app, update, running):
             app.echo(fault)
@@ -52,6 +56,8 @@ def install(app: RunningLab, update: Update, began: int) -> None:
         raise
     # After an interruption, the backups may be those of a different run.
     made = installed.last_update_of(app) or update
+    if fault and may_have_served:
+        raise OperationError(f"{fault}\n{not_rolled_back(app.stack)}")
     if fault:
         app.echo(f"{fault}\nRolling back the update")
         app.save(replace(app.own_lock(), last_update=before.last_update))

@@ -4,7 +4,8 @@ from copy import deepcopy
 from dataclasses import replace
 
 from components.images.versions.update_record import Stage, Update
-from components.services import jobs
+from components.services import holds, jobs
+from components.services.holds import Hold
 from components.services.sending import wants_tasks
 from components.storage.updates import journal, plan, services, steps
 from components.storage.updates.journal import Journal, OldService
@@ -27,6 +28,9 @@ def for_undo(app: RunningStack, update: Update) -> SwarmLab:
     their other settings. Nothing is stored or changed yet."""
     with app.manager() as manager:
         present = services.observe(manager, app.stack, update.volumes)
+    for service in present.values():
+        # The old data is right for a service that an update has left stopped.
+        holds.end(service.spec, Hold.UPDATE)
     images = {name: service.image for name, service in app.services().items()}
     for name, version in renames.followed(update, images).old.items():
         if name in present:

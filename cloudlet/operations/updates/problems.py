@@ -13,19 +13,23 @@ from components.images.versions.lock_file import LockFile, StackLock
 from components.names import proxy
 from components.project.hints import hint
 from components.remote.swarm_objects import ServiceObject
+from components.storage.updates.decision import Keep, decide
+from components.storage.updates.journal import Journal
 
 
 def unfinished(
-    lab: LabConfig, with_journal: Collection[str], services: Iterable[ServiceObject]
+    lab: LabConfig, journals: Mapping[str, Journal], services: Collection[ServiceObject]
 ) -> Iterator[Problem]:
-    """Yields a problem for each unfinished update. The stacks ``with_journal`` have one. That of a
-    removed stack waits until a stack uses its volumes again."""
+    """Yields a problem for each unfinished update of a stack that is deployed."""
     deployed = {(service["Spec"].get("Labels") or {}).get(NAMESPACE_LABEL) for service in services}
+    swarm = {service["Spec"]["Name"]: service for service in services}
     in_lock = {stack for stack, stack_lock in _stack_locks(lab).items() if stack_lock.update}
-    for stack in sorted(in_lock | {stack for stack in with_journal if stack in deployed}):
+    for stack in sorted(in_lock | {stack for stack in journals if stack in deployed}):
         message = f"the update of {stack} has not ended; `{hint('up')}` ends it"
         if stack in in_lock:
             message = lock_file.unfinished(stack)
+        elif isinstance(decide(journals[stack], swarm), Keep):
+            message += ", and keeps what users have written since"
         yield Problem(kind="update-unfinished", subject=stack, message=message)
 
 

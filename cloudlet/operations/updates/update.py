@@ -13,7 +13,8 @@ from components.placement.constraints import Node
 from components.project.hints import hint
 from components.services.specs import updating
 from components.storage.downgrades import downgrade_inputs
-from components.storage.updates import data
+from components.storage.updates import data, interrupted
+from components.storage.updates.decision import Keep
 
 from . import installed, journals, outages, pages, rebuilding, rollback, undo, versions
 from .installing import how_to_hold, install
@@ -32,14 +33,19 @@ def update(app: RunningLab, *, yes: bool) -> None:
     in_lock = journals.move_out_of_lock(app)
     lab = journals.pending(app)
     pending = installed.pinnable(app, lab.journal.update) if lab else in_lock
+    with app.manager() as manager:
+        is_kept = lab is not None and isinstance(interrupted.action_for(manager, lab.journal), Keep)
+    if pending and is_kept and not installed.is_in_files(app, pending):
+        interrupted.settle(app.site, app.stack)
+        pending = None
     if pending is None:
         if prepared := _prepare(app, yes=yes):
             install(app, prepared, prepared.began)
         return
     app.echo(f"the last update of {app.stack} has not ended, so this run resumes it")
     pending = rollback.with_present_names(app, pending)
-    if pending.stage in (Stage.COPYING, Stage.TRYING):
-        install(app, pending, _start_time(app.now(), pending))
+    if is_kept or pending.stage in (Stage.COPYING, Stage.TRYING):
+        install(app, pending, _start_time(app.now(), pending), may_have_served=is_kept)
         return
     outcome = undo.go_back(app, pending, lab)
     if not pending.is_undo:

@@ -39,7 +39,7 @@ def replace_contents(
     holders: dict[str, list[str]] = {}
     for replacement in replacements:
         holders.setdefault(replacement.volume, []).append(replacement.host.name)
-    with homes.locked(lab, echo):
+    with homes.locked(lab, holders, echo):
         lab_homes = homes.find_deployed_homes(lab)
         _refuse_former_homes(lab_homes, holders)
         downtime.refuse_unnamed_data(lab_homes, holders, lab.configured.all_stacks)

@@ -4,18 +4,17 @@ It first ends the update that an interrupted run has left, or lets this run cont
 """
 
 import os
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from threading import Lock
 
 from components.base.errors import CloudletError
 from components.compose import StackSpec
 from components.compose.identifiers import ROLLED_BACK_LABEL
-from components.images.versions.update_record import Stage, Update
 from components.project import run_options
 from components.project.hints import hint
 from components.project.run_options import RunOptions
-from components.remote.ssh import Host
+from components.remote.ssh import Host, PhoneError
 from components.services.holds import Hold
 from components.storage.downgrades import downgrade_inputs, version_messages
 from components.storage.downgrades.downgrade_check import DowngradeCheck, Ruling, rule
@@ -30,11 +29,11 @@ from components.storage.downgrades.version_model import (
 from components.storage.volumes import consent
 from components.storage.volumes.consent import Consent
 
-from . import data, journal, plan, services, steps
-from .health import TRIAL_SECONDS
+from . import data, interrupted, journal, plan
+from .decision import Action, Continue
 from .plan import TrialPlan
 from .steps import UpdateError
-from .swarm_lab import Site, SwarmLab, describe
+from .swarm_lab import Site
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -57,6 +56,8 @@ class Admission:
         self._interrupted: dict[str, journal.Journal] | None = None
         self._last_began = options.update_began
         self._tried_volumes: set[str] = set()
+        # The stacks whose new version starts under this run's eyes.
+        self._watched: set[str] = set()
         # Two stacks may share a volume, and therefore its image record.
         self._mutex = Lock()
 
@@ -87,6 +88,8 @@ class Admission:
                 refusal, trial = self._protection(spec, planned, verdict, given, resumed)
                 ruling = replace(ruling, refusal=refusal)
             self._tried_volumes.update(trial.volumes if trial else ())
+            if trial and not trial.may_have_served:
+                self._watched.add(spec.name)
             starts_now = starts and not (ruling.refusal or trial)
             warnings = self._check.record(spec.name, verdict, planned if starts_now else None)
             return Decision(
@@ -105,70 +108,53 @@ class Admission:
 
     def end_unfinished(self, stack: str) -> bool:
         """Ends the stack's unfinished update, for which this run has no rollouts. Returns whether
-        it had one. Raises CloudletError."""
+        it had one. Raises UpdateError."""
         with self._mutex:
+            return self._settle(stack, ()) is not None
+
+    def end_removed(self, is_removed: Callable[[str], bool]) -> None:
+        """Ends the unfinished updates of the stacks that this run removes. Raises PhoneError."""
+        with self._mutex:
+            if any(map(is_removed, self._journals())):
+                interrupted.end_each(self._site, lambda written: is_removed(written.stack))
+                self._check.forget()
+
+    def _journals(self) -> Mapping[str, journal.Journal]:
+        """Returns the journals that earlier runs have left. Raises PhoneError."""
+        if self._interrupted is None and self._check.view.managers:
             with self._site.manager() as manager:
-                if stack not in journal.read_all(manager):
-                    return False
-            self._settle(stack, ())
-            return True
+                self._interrupted = journal.read_all(manager)
+        return self._interrupted or {}
 
     def _settle_interrupted(
         self, spec: StackSpec, planned: Sequence[PlannedService]
-    ) -> Update | None:
+    ) -> Continue | None:
         """Ends the interrupted updates of the stack's volumes, also those of a different or renamed
-        stack. Returns the stack's own if this run continues its trial."""
-        if self._interrupted is None and self._check.view.managers:
-            try:
-                with self._site.manager() as manager:
-                    self._interrupted = journal.read_all(manager)
-            except CloudletError as error:
-                raise UpdateError(f"the updates of {spec.name} cannot be read: {error}") from None
-        interrupted = self._interrupted or {}
+        stack, unless this run continues the stack's own."""
+        try:
+            journals = {**self._journals()}
+        except PhoneError as error:
+            raise UpdateError(f"the updates of {spec.name} cannot be read: {error}") from None
         mounted = {mount.source for service in spec.services.values() for mount in service.mounts}
-        for stack, written in [*interrupted.items()]:
+        for stack, written in journals.items():
             if stack != spec.name and mounted.intersection(written.update.volumes):
                 self._settle(stack, ())
-        return self._settle(spec.name, planned) if spec.name in interrupted else None
+        action = self._settle(spec.name, planned) if spec.name in journals else None
+        return action if isinstance(action, Continue) else None
 
-    def _settle(self, stack: str, planned: Sequence[PlannedService]) -> Update | None:
-        """Ends a stack's unfinished update, or returns it if it has the ``planned`` images."""
+    def _settle(self, stack: str, planned: Sequence[PlannedService]) -> Action | None:
         try:
-            resumed = self._take_over(stack, planned)
-        except CloudletError as error:
-            raise UpdateError(
-                f"the last update of {stack} has not ended, and cannot now: {error}"
-            ) from None
+            action = interrupted.settle(
+                self._site, stack, planned, is_watched=stack in self._watched
+            )
+        except UpdateError:
+            self._check.forget()
+            raise
+        if action:
+            self._check.forget()
         if self._interrupted:
             self._interrupted.pop(stack, None)
-        return resumed
-
-    def _take_over(self, stack: str, planned: Sequence[PlannedService]) -> Update | None:
-        with self._site.manager() as manager:
-            if (pending := journal.take_over(manager, stack)) is None:
-                return None
-            update = pending.update
-            is_trying = update.stage is Stage.TRYING
-            has_served = is_trying and services.has_served(manager, pending, TRIAL_SECONDS)
-            # A rollback that ended before it stopped anything has left the new version running.
-            may_have_served = is_trying or (
-                update.stage is Stage.RESTORING and not services.held(manager, pending)
-            )
-        lab = SwarmLab(site=self._site, journal=pending)
-        if is_trying and not has_served and _is_planned(update, planned):
-            lab.echo("continuing its interrupted update")
-            return update
-        try:
-            if has_served:
-                lab.echo("the new version of its interrupted update runs, so it stays")
-                steps.finish(update, lab)
-            else:
-                lab.echo("rolling back its interrupted update")
-                update = replace(update, may_have_served=update.may_have_served or may_have_served)
-                self._site.echo(describe(stack, steps.roll_back(update, lab)))
-        finally:
-            self._check.forget()
-        return None
+        return action
 
     def _is_undoing(self, stack: str) -> bool:
         """Returns whether this run is an undo, whose user knows which data has no backup."""
@@ -180,7 +166,7 @@ class Admission:
         planned: Sequence[PlannedService],
         verdict: VersionVerdict,
         given: Consent,
-        resumed: Update | None,
+        resumed: Continue | None,
     ) -> tuple[str, TrialPlan | None]:
         """Returns the reason why the images must not start, or their trial if they need one."""
         if resumed:
@@ -257,10 +243,11 @@ class Admission:
         return self._last_began
 
     def _resumed(
-        self, spec: StackSpec, planned: Sequence[PlannedService], update: Update
+        self, spec: StackSpec, planned: Sequence[PlannedService], resumed: Continue
     ) -> TrialPlan:
+        update = resumed.update
         trial = self._trial(spec, planned, update.began, update.volumes, update.changed)
-        return replace(trial, is_resumed=True)
+        return replace(trial, is_resumed=True, may_have_served=resumed.may_have_served)
 
     def _trial(
         self,
@@ -280,6 +267,7 @@ class Admission:
             awaited=plan.with_dependents(spec, changing),
             needs=plan.needs_of(spec),
             servers=plan.servers_of(spec),
+            depended_on=plan.depended_on(spec),
             is_by_update=spec.name == self._options.updating and bool(self._options.update_began),
             program=os.getpid(),
         )
@@ -310,11 +298,3 @@ class Admission:
 def _without(verdict: VersionVerdict, *kinds: type) -> VersionVerdict:
     findings = [finding for finding in verdict.findings if not isinstance(finding, kinds)]
     return replace(verdict, findings=findings)
-
-
-def _is_planned(update: Update, planned: Sequence[PlannedService]) -> bool:
-    """Returns whether the files still ask for the update's images, on its volumes."""
-    images = {service.service: service.image for service in planned}
-    mounted = {volume for service in planned for volume in service.mounts}
-    has_images = all(images.get(name) == new.reference() for name, new in update.new.items())
-    return bool(planned) and has_images and mounted.issuperset(update.volumes)

@@ -19,7 +19,7 @@ from .health import TRIAL_SECONDS, Rules
 from .journal import Journal, OldService
 from .plan import TrialPlan
 from .steps import UpdateError
-from .swarm_lab import Site, SwarmLab, describe
+from .swarm_lab import Site, SwarmLab, describe, not_rolled_back
 
 
 @dataclass(kw_only=True)
@@ -69,11 +69,15 @@ class Attempt:
             lab.echo(f"the new version runs; `{undo}` brings back the old one, with its data")
 
     def roll_back(self) -> str:
-        """Undoes what :meth:`begin` and the rollouts have done. Returns what runs now."""
+        """Undoes what :meth:`begin` and the rollouts have done, unless that would remove users'
+        writes. Returns what runs now."""
         stack, lab = self.plan.stack, self._lab
         if lab is None or not lab.journal.owner:
             return f"{stack} is unchanged"
         try:
+            if self.plan.may_have_served:
+                steps.keep(lab)
+                return not_rolled_back(stack)
             return describe(stack, steps.roll_back(lab.journal.update, lab))
         except CloudletError as error:
             return (
@@ -95,7 +99,8 @@ class Attempt:
             volumes=plan.volumes,
             is_downgrade=plan.is_downgrade,
         )
-        lab = self._open(Journal(stack=plan.stack, update=update, services=old, needs=plan.needs))
+        written = Journal(stack=plan.stack, update=update, services=old, needs=plan.needs)
+        lab = self._open(replace(written, depended_on=plan.depended_on))
         steps.back_up(update, lab)
         return lab
 
@@ -106,9 +111,7 @@ class Attempt:
             raise UpdateError(
                 f"the interrupted run has gone on with {self.plan.stack}; run `{hint('up')}` again"
             )
-        lab = self._open(pending)
-        lab.record(replace(pending.update, may_have_served=True))
-        return lab
+        return self._open(pending)
 
     def _open(self, written: Journal) -> SwarmLab:
         self._lab = SwarmLab(site=self.site, journal=written, before_old=self.before_old)

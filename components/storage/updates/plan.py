@@ -30,8 +30,12 @@ class TrialPlan:
     """See :func:`needs_of`."""
     servers: Sequence[str]
     """See :func:`servers_of`."""
+    depended_on: Sequence[str] = ()
+    """See :func:`depended_on`."""
     is_resumed: bool = False
     """Whether an interrupted run has made the backups."""
+    may_have_served: bool = False
+    """Whether users may have written since then, so that a failure must not roll back."""
     is_downgrade: bool = False
     """Whether the user has accepted an image that is older than the data."""
     is_by_update: bool = False
@@ -61,6 +65,12 @@ def needs_of(spec: StackSpec) -> dict[str, list[str]]:
         ]
         for key, service in spec.services.items()
     }
+
+
+def depended_on(spec: StackSpec) -> list[str]:
+    """Returns the stack's services that are in the ``depends_on`` of another one."""
+    keys = {key for service in spec.services.values() for key in service.depends_on}
+    return [f"{spec.name}_{key}" for key in sorted(keys)]
 
 
 def servers_of(spec: StackSpec) -> list[str]:

@@ -1,8 +1,7 @@
 """Stops the services of an update, and starts them again, in their present or their old form."""
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping
 from copy import deepcopy
-from datetime import datetime
 from functools import partial
 from graphlib import TopologicalSorter
 
@@ -12,7 +11,7 @@ from components.handover import held_spec, predecessors
 from components.images.versions.image_lock import Locked
 from components.remote.engine_api import Engine
 from components.remote.swarm_api import inspect_service, update_spec
-from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskObject
+from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.services import holds, job_runs, jobs, stopping, task_history
 from components.services.activity import busy
 from components.services.holds import Hold
@@ -21,8 +20,6 @@ from components.services.readiness.health_checks import declares_health_check
 from components.services.readiness.listening import LISTEN_TIMEOUT_SECONDS
 from components.services.readiness.port_probe import opened_ports
 from components.services.readiness.ports import AwaitedPorts, ContainerPort
-from components.services.readiness.task_records import is_serving
-from components.services.readiness.verdict import JOB_TIMEOUT_SECONDS
 from components.services.readiness.waiting import (
     ServiceFailedError,
     Startup,
@@ -42,16 +39,17 @@ _POLL_SECONDS = 0.5
 
 
 def members(manager: Engine, stack: str, volumes: Collection[str]) -> dict[str, ServiceObject]:
-    """Returns the services that stop for an update of the stack: its own, and all that mount one of
-    the ``volumes``. A helper that only unpacks other files keeps running."""
-
-    def is_member(spec: ServiceSpec) -> bool:
-        if in_swarm.mounted(spec, volumes):
-            return True
-        return stack_of(spec) == stack and not downgrade_inputs.is_filler(spec)
-
+    """Returns the services that stop for an update of the stack."""
     services = manager.get("/services")
-    return {service["Spec"]["Name"]: service for service in services if is_member(service["Spec"])}
+    return {one["Spec"]["Name"]: one for one in services if is_member(one["Spec"], stack, volumes)}
+
+
+def is_member(spec: ServiceSpec, stack: str, volumes: Collection[str]) -> bool:
+    """Returns whether a service is the stack's own, or mounts one of the ``volumes``. A helper that
+    only unpacks other files does not count."""
+    if in_swarm.mounted(spec, volumes):
+        return True
+    return stack_of(spec) == stack and not downgrade_inputs.is_filler(spec)
 
 
 def observe(manager: Engine, stack: str, volumes: Collection[str]) -> dict[str, OldService]:
@@ -82,7 +80,7 @@ def versions(stack: str, services: Mapping[str, OldService]) -> dict[str, Locked
     return {
         spec["Name"]: Locked.of(image_of(spec))
         for spec in specs
-        if not _is_idle(spec) and OWNER_STOPPED_LABEL not in spec["Labels"]
+        if not is_idle(spec) and OWNER_STOPPED_LABEL not in spec["Labels"]
     }
 
 
@@ -106,7 +104,7 @@ def stop(manager: Engine, journal: Journal) -> None:
     names = [
         name
         for name, service in present.items()
-        if not (_is_idle(service["Spec"]) or _has_ended(manager, service))
+        if not (is_idle(service["Spec"]) or _has_ended(manager, service))
     ]
     tasks = {name: manager.get("/tasks", filters={"service": [name]}) for name in names}
     for name in names:
@@ -123,19 +121,26 @@ def held(manager: Engine, journal: Journal) -> list[str]:
 
 
 def staying(manager: Engine, journal: Journal) -> list[str]:
-    """Returns the :func:`held` services, except those that the new version no longer has."""
-    present = members(manager, journal.stack, journal.update.volumes)
-    return [
-        name
-        for name in held(manager, journal)
-        if name in journal.needs or stack_of(present[name]["Spec"]) != journal.stack
-    ]
+    """Returns the :func:`held` services that may run on the new version's data. That excludes those
+    that it no longer has, and those that still lack their new image."""
+    present, update = members(manager, journal.stack, journal.update.volumes), journal.update
+
+    def stays(name: str, spec: ServiceSpec) -> bool:
+        if name in update.changed:
+            return is_same_image(image_of(spec), update.new[name].reference())
+        return name in journal.needs or stack_of(spec) != journal.stack
+
+    return [name for name in held(manager, journal) if stays(name, present[name]["Spec"])]
 
 
 def start(manager: Engine, journal: Journal, names: Collection[str]) -> None:
     """Starts these stopped services, each when those that it needs are ready. Returns when all are
     ready that others need, so that the next service does not crash for lack of its database."""
-    needs = {name: {*journal.needs.get(name, ())} & {*names} for name in sorted(names)}
+    # An earlier update has left these stopped, because their image may be too old for the data.
+    names = {*names} - {
+        name for name, old in journal.services.items() if Hold.UPDATE in holds.of(old.spec)
+    }
+    needs = {name: {*journal.needs.get(name, ())} & names for name in sorted(names)}
     needed = {name for group in journal.needs.values() for name in group}
     order = TopologicalSorter(needs)
     order.prepare()
@@ -190,10 +195,10 @@ def revert(manager: Engine, journal: Journal) -> None:
     reverted: dict[str, ServiceSpec] = {}
     for name, service in members(manager, journal.stack, journal.update.volumes).items():
         spec, old = service["Spec"], journal.services.get(name)
-        if old and old.id == service["ID"] and not _is_idle(old.spec):
+        if old and old.id == service["ID"] and not is_idle(old.spec):
             if _differs(old.spec, spec):
                 reverted[name] = _stopped(old.spec, image_of(spec), has_ended=old.has_ended)
-        elif stack_of(spec) == journal.stack and not _is_idle(spec):
+        elif stack_of(spec) == journal.stack and not is_idle(spec):
             reverted[name] = _withdrawn(spec)
     # Swarm refuses a port of the routing mesh even if a service without tasks has it.
     for name, spec in reverted.items():
@@ -233,7 +238,7 @@ def _drop_ports(spec: ServiceSpec) -> None:
 def start_old(manager: Engine, journal: Journal, show: Callable[[str], None]) -> str:
     """Starts the services after :func:`revert`. Returns why they are unhealthy, if they are."""
     names = [name for name in held(manager, journal) if name in journal.services]
-    start(manager, journal, [name for name in names if not _is_idle(journal.services[name].spec)])
+    start(manager, journal, [name for name in names if not is_idle(journal.services[name].spec)])
     return "\n".join(_faults(manager, journal, show))
 
 
@@ -252,49 +257,11 @@ def _faults(manager: Engine, journal: Journal, show: Callable[[str], None]) -> I
             yield str(error)
 
 
-def has_served(manager: Engine, journal: Journal, seconds: float) -> bool:
-    """Returns whether the new version of an interrupted update may have served its users since: it
-    has been running for ``seconds``, or one of its tasks has outlasted any migration."""
-    present = members(manager, journal.stack, journal.update.volumes)
-    images = {name: journal.update.new[name] for name in journal.update.changed}
-    for name, version in images.items():
-        spec = present[name]["Spec"] if name in present else None
-        if not spec or not is_same_image(image_of(spec), version.reference()):
-            return False
-    now = job_runs.time_of(manager)
-    tasks = {name: _tasks_with(manager, name, image.reference()) for name, image in images.items()}
-    lifetimes = [_lifetime(task, now) for group in tasks.values() for task in group]
-    if any(lifetime > JOB_TIMEOUT_SECONDS for lifetime in lifetimes):
-        return True
-    for name in images:
-        if _has_ended(manager, present[name]) or jobs.schedule_of(present[name]["Spec"]):
-            continue
-        if not any(is_serving(task) and _lifetime(task, now) >= seconds for task in tasks[name]):
-            return False
-        old = journal.services.get(name)
-        if old and not _listens_as_before(manager, name, old):
-            return False
-    return True
-
-
-def _tasks_with(manager: Engine, name: str, image: str) -> Sequence[TaskObject]:
-    tasks: list[TaskObject] = manager.get("/tasks", filters={"service": [name]})
-    return [task for task in tasks if is_same_image(task["Spec"]["ContainerSpec"]["Image"], image)]
-
-
-def _lifetime(task: TaskObject, now: float) -> float:
-    """Returns how long a task has run. For one that has ended, this includes its wait to start."""
-    changed = datetime.fromisoformat(task["Status"].get("Timestamp", "")).timestamp()
-    if is_serving(task):
-        return now - changed
-    return changed - datetime.fromisoformat(task.get("CreatedAt", "")).timestamp()
-
-
 def _has_ended(manager: Engine, service: ServiceObject) -> bool:
     progress = progress_of(manager, service["Spec"]["Name"], ignores_update=True)
     return is_done(ended=progress.ended, wanted=progress.wanted, is_kept=is_kept_ended(service))
 
 
-def _is_idle(spec: ServiceSpec) -> bool:
+def is_idle(spec: ServiceSpec) -> bool:
     """Returns whether the docker provider has created the service, and no rollout has followed."""
     return image_of(spec) == downgrade_inputs.NO_IMAGE

@@ -1,11 +1,11 @@
 """The steps of an update and of its rollback. All their I/O goes through :class:`Lab`.
 
     COPYING ──► TRYING ──► DONE
-       │         │  ▲        │ undo
-       │         ▼  │        │
-       │       RESTORING ◄───┘
-       ▼         │
-    RESTARTING ◄─┘
+       │       │  │  ▲       │ undo
+       │       │  ▼  │       │
+       │       │ RESTORING ◄─┘
+       │       ▼  ▼
+       └───► RESTARTING
 
 Before a stage begins, it is written to the stack's journal. Each step can safely run twice. So
 after a kill or a power cut, the next run repeats that stage. In the stage TRYING, the rollouts of
@@ -99,6 +99,9 @@ class Lab(Protocol):
         Returns False if it used hard links, so that the backup must go before a service starts."""
         ...
 
+    def put_back_images(self, name: str, source: str, volume: str, home: str) -> None:
+        """Gives ``volume`` only the image history of the backup volume ``name``."""
+
     def await_standby(self, volumes: Collection[str], home: str, mark: str) -> None:
         """Waits until no standby phone can take over with data from before the rollback."""
 
@@ -182,10 +185,23 @@ def back_up(update: Update, lab: Lab) -> None:
     lab.record(replace(update, stage=Stage.TRYING))
 
 
-def finish(update: Update, lab: Lab) -> None:
-    """Ends an update with the new version. Its backups replace those of the update before."""
+def keep(lab: Lab) -> None:
+    """Ends an update with the data as it is. All backups stay."""
     lab.start_present()
     lab.close()
+
+
+def cancel(update: Update, lab: Lab) -> Rollback:
+    """Ends an update in the stage TRYING whose new images have not started. No file goes back."""
+    places = lab.locate(update.volumes)
+    for volume, phone in (sources(update, places) or {}).items():
+        lab.put_back_images(copy_name(volume, update.began), phone, volume, places.homes[volume])
+    return roll_back(replace(update, stage=Stage.RESTARTING), lab)
+
+
+def finish(update: Update, lab: Lab) -> None:
+    """Ends an update with the new version. Its backups replace those of the update before."""
+    keep(lab)
     if update.copies and not (update.is_downgrade or (update.old and update.only_adds)):
         _drop_earlier(update, update.began, Purpose.BEFORE_UPDATE, lab)
 
@@ -207,8 +223,7 @@ def roll_back(update: Update, lab: Lab) -> Rollback:
 
 
 def _keep_new_version(update: Update, lab: Lab) -> Rollback:
-    lab.start_present()
-    lab.close()
+    keep(lab)
     return Rollback(update=update, is_done=False)
 
 

@@ -6,8 +6,10 @@ from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, field, replace
 
 from components.images.versions.update_record import Stage, Update
+from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host, PhoneError
+from components.storage.downgrades import image_records
 
 from . import data, journal, services
 from .journal import Journal
@@ -104,6 +106,12 @@ class SwarmLab:
         data.mark(hosts[home], volume, mark)
         return is_intact
 
+    def put_back_images(self, name: str, source: str, volume: str, home: str) -> None:
+        self.check_owner()
+        hosts = self.site.hosts
+        if history := image_records.read_text(hosts[source], name):
+            image_records.write(hosts[home], {volume: history})
+
     def await_standby(self, volumes: Collection[str], home: str, mark: str) -> None:
         marks = dict.fromkeys(volumes, mark)
         data.await_standby(self.site.hosts, self.journal.stack, home, marks, self.site.echo)
@@ -143,3 +151,12 @@ def describe(stack: str, rollback: Rollback) -> str:
     if rollback.fault:
         return f"{stack} has {old} again{data_words}, but is not healthy:\n{rollback.fault}"
     return f"{stack} runs {old} again{data_words}"
+
+
+def not_rolled_back(stack: str) -> str:
+    """Returns why a failed version stays, if its update was interrupted after its start."""
+    undo = hint("update", app=stack, undo=True)
+    return (
+        f"The new version of {stack} may have served users since its update was interrupted, so it "
+        f"is not rolled back. `{undo}` brings back the old one, with its data from before"
+    )

@@ -96,9 +96,7 @@ class Trial:
                 gives_up = idle.expired
                 self._is_ending |= gives_up
             if gives_up:
-                self.attempt.site.echo(
-                    f"{self._interrupted()}\n{self._fail('', is_at_fault=False)}"
-                )
+                self.attempt.site.echo(f"{self._interrupted()}\n{self._fail('')}")
 
     def _begin(self) -> None:
         with self._beginning:
@@ -126,11 +124,11 @@ class Trial:
                 return
             self._is_ending = True
         if is_left:
-            raise _GivenUpError(f"{self._interrupted()}\n{self._fail(service, is_at_fault=False)}")
+            raise _GivenUpError(f"{self._interrupted()}\n{self._fail(service)}")
         self.attempt.finish()
         self._end()
 
-    def _fail(self, service: str, *, is_at_fault: bool = True) -> str:
+    def _fail(self, service: str) -> str:
         """Waits until no rollout is active, and rolls the stack back. Returns the outcome."""
         with self._mutex:
             if self._ended.is_set():
@@ -140,9 +138,7 @@ class Trial:
             is_last = not self._active
         if is_last:
             try:
-                # Users may have written to the new version since an earlier run has started it.
-                if is_at_fault or not self.attempt.plan.is_resumed:
-                    self._outcome = self.attempt.roll_back()
+                self._outcome = self.attempt.roll_back()
             finally:
                 self._end()
         self._ended.wait()

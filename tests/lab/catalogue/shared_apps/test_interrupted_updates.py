@@ -10,6 +10,7 @@ from tests.support.lab.daily_stack import problems
 from tests.support.lab.harness import wait_for
 from tests.support.lab.own_app import PHONE, OwnApp
 from tests.support.lab.protected_stack import read
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 
@@ -46,7 +47,6 @@ class TestInterruptedFailure:
             ("copying {}_files", False),
             ("{}: stopping its services", False),
             ("last changes of {}_files", True),
-            ("{}: watching the new version", False),
             ("putting the old data back into {}_data", False),
             ("putting the old data back into {}_files", True),
             ("{}: starting the old version", False),
@@ -61,10 +61,13 @@ class TestInterruptedFailure:
         notes.assert_serves("1.0", app.ROWS)
         assert ("update-unfinished", notes.name) not in problems(lab)
 
-    def test_taking_the_edit_back_after_a_kill_brings_the_old_version(self, lab, notes):
+    def test_a_version_that_has_run_unwatched_stays_until_its_owner_undoes_it(self, lab, notes):
         interrupt(notes, "{}: watching the new version")
+        failed = up(lab)
+        assert (bool(failed.status), "so it is not rolled back" in failed.output) == (True, True)
         notes.write("1.0")
-        up(lab).ok()
+        assert notes.goes_back("1.1", "1.0") in up(lab).output
+        notes.update("--undo", "--yes").ok()
         notes.assert_serves("1.0", app.ROWS)
         lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
@@ -100,3 +103,25 @@ class TestInterruptedSuccess:
         rows = app.rows("zoe")
         up(lab).ok()
         notes.assert_serves("1.5", rows)
+
+    def test_a_stack_that_is_removed_after_a_kill_returns_with_every_row(self, lab, notes):
+        notes.release("1.6", 6)
+        notes.write("1.6")
+        interrupt(notes, "{}: watching the new version")
+        app.await_version("1.6")
+        rows = app.rows("max")
+        change_settings(lab, stacks={})
+        up(lab).ok()
+        assert notes.stage() is None
+        notes.write("1.6")
+        up(lab).ok()
+        notes.assert_serves("1.6", rows)
+
+    def test_a_restore_ends_the_update(self, lab, notes):
+        earlier, rows = notes.set_aside(), app.rows()
+        notes.release("1.7", 7)
+        notes.write("1.7")
+        interrupt(notes, "{}: watching the new version")
+        (backup,) = (it for it in notes.set_aside() if it not in earlier and "_data" in it)
+        lab.operations("restore", "--volumes", backup, "--yes").ok()
+        notes.assert_serves("1.7", [f"7:{row.partition(':')[2]}" for row in rows])

@@ -114,7 +114,9 @@ class TestAJobOnAVolumeThatACommandHolds:
     @pytest.fixture(scope="class")
     @classmethod
     def notes(cls, own_stack):
-        job = {"image": "busybox:1", "command": "sleep 1d", "init": True, "volumes": ["data:/data"]}
+        # An update waits for a run, so only the mark makes one endless.
+        command = "sh -c 'sleep 8; while [ -e /data/endless ]; do sleep 1; done'"
+        job = {"image": "busybox:1", "command": command, "init": True, "volumes": ["data:/data"]}
         return OwnApp(own_stack, {"endless": job | {"x-cloudlet-schedule": "* * * * *"}})
 
     def test_no_run_starts_until_an_interrupted_update_has_ended(self, lab, notes):
@@ -127,6 +129,8 @@ class TestAJobOnAVolumeThatACommandHolds:
         assert wait_for(lambda: runs(lab, notes), MINUTE_AND_START, pause=2)
 
     def test_restore_ends_the_run_and_the_schedule_goes_on_afterwards(self, lab, notes):
+        lab.on("phone-1", f"touch {versioned_app.VOLUMES}/{notes.name}_data/_data/endless")
+        assert wait_for(lambda: runs(lab, notes), MINUTE_AND_START, pause=2)
         before = runs(lab, notes)
         (copy,) = [it for it in notes.set_aside() if "_data" in it]
         restored = lab.operations("restore", "--volumes", copy, "--yes").ok().output

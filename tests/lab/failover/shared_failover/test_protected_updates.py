@@ -63,8 +63,10 @@ class TestThePrimaryDiesDuringARollback:
         schema = f"cat {in_snapshot(notes.name)}/schema"
         until(lab, lambda: read(lab, notes.old.standby, schema) == "2\n", stack=notes.name)
 
-    def test_the_next_run_finds_that_the_new_version_fails(self, lab, notes):
-        kill_up_at(lab, f"putting the old data back into {notes.name}_data")
+    def test_the_owner_begins_to_undo_the_failing_version(self, lab, notes):
+        step = f"putting the old data back into {notes.name}_data"
+        with app.update_until(lab, step, notes.name, "--undo"):
+            pass
         assert app.stage(lab, notes.name) == "restoring"
 
     def test_no_version_starts_while_the_old_data_is_on_the_dead_phone(self, lab, notes):

@@ -245,7 +245,7 @@ def test_a_volume_that_is_renamed_during_an_update_is_refused(automatic, stage):
 
 
 @pytest.mark.parametrize("stage", [Stage.COPYING, Stage.TRYING, Stage.RESTORING, Stage.RESTARTING])
-def test_a_tag_that_mends_an_interrupted_update_is_installed_after_its_rollback(site, stage):
+def test_a_tag_that_mends_an_interrupted_update_is_installed(site, stage):
     site.write("wiki", site.release("wiki", crashes=True))
     interrupt(site, stage)
     site.write("wiki", site.release("wiki"))
@@ -255,7 +255,7 @@ def test_a_tag_that_mends_an_interrupted_update_is_installed_after_its_rollback(
 
 def test_the_run_that_ends_a_releases_rollback_reports_its_failure(automatic):
     automatic.release("wiki", crashes=True)
-    assert automatic.kill(automatic.night, lambda: automatic.stage("wiki") is Stage.RESTORING)
+    assert automatic.kill(automatic.night, lambda: automatic.stage("wiki") is Stage.RESTARTING)
     assert (automatic.deploy(), automatic.runs["wiki"]) == ((["wiki"], 0), 0)
 
 
@@ -268,8 +268,10 @@ def test_the_run_after_a_kill_at_any_change_ends_the_update(tmp_path, monkeypatc
             site.write("wiki", site.release("wiki", crashes=crashes))
             if not site.kill(site.deploy, lambda: next(changes) == step):  # noqa: B023
                 break
+            # Only its owner may roll back a version that nobody has watched.
+            stays = not crashes or "1.1.0" in site.tasks.get("wiki_web", [""])[0]
             site.deploy()
-            assert (step, site.stage("wiki"), site.runs["wiki"]) == (step, None, not crashes)
+            assert (step, site.stage("wiki"), site.runs["wiki"]) == (step, None, stays)
             site.assert_safe()
     assert step > 8
 

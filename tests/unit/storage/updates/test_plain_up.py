@@ -97,6 +97,10 @@ class Lab(ImitatedLab):
             *problems.failed(configured, manager.get("/services")),
         ]
 
+    @property
+    def runs_new_version(self):
+        return any(self.releases.number(image) == 1 for image, _ in self.tasks.values())
+
     def interrupt(self, stage):
         self.breaks(*[1] * (stage in (Stage.RESTORING, Stage.RESTARTING)))
         assert self.kill(lambda: self.deploy(1), lambda: self.stage("x") is stage)
@@ -245,8 +249,8 @@ def test_a_stack_that_was_removed_by_an_earlier_up_does_not_hold_back_a_new_one(
     assert "Only if you have renamed that stack" in lab.text
 
 
-def killed_labs(folder, monkeypatch, prepare, command):
-    """Yields a lab for each change after which the command can be killed."""
+def after_each_kill(folder, monkeypatch, prepare, command, check):
+    """Calls ``check`` with a lab for each change after which the command can be killed."""
     for step in count():
         with monkeypatch.context() as patch:
             lab, changes = Lab(folder, patch), count()
@@ -255,35 +259,44 @@ def killed_labs(folder, monkeypatch, prepare, command):
                 assert step > 5
                 return
             print("killed after change", step, "in the stage", lab.stage("x"))
-            yield lab
+            check(lab)
 
 
-@pytest.mark.parametrize("pause", [0, 600])
 @pytest.mark.parametrize(
     ("broken", "then", "result"),
     [([], 1, NEW), ([1], 1, OLD), ([1], 0, OLD), ([1], 2, (2, 2, {"old"}))],
     ids=["good", "bad", "bad and reverted", "bad and mended"],
 )
 def test_one_more_up_ends_an_update_that_was_killed_after_any_change(
-    tmp_path, monkeypatch, *, broken, then, result, pause
+    tmp_path, monkeypatch, broken, then, result
 ):
-    killed = killed_labs(
-        tmp_path, monkeypatch, lambda it: it.breaks(*broken), lambda it: it.deploy(1)
-    )
-    for lab in killed:
-        lab.time += pause
+    def check(lab):
+        if result == OLD and lab.runs_new_version:
+            assert (lab.deploy(then), lab.state, lab.stage("x")) == (1, NEW, None)
+            assert "`make update APP=x UNDO=1`" in lab.text
+            lab.starts = []
+            lab.command(undo.undo)
+            assert (lab.state, lab.up()) == (OLD, 0)
+            return
+        last_backup = ("before-update", int(then == 2 and lab.runs_new_version), {"old"})
         assert (lab.deploy(then), lab.state, lab.stage("x")) == (then in broken, result, None)
-        if then not in (0, *broken):
-            assert ("before-update", 0, {"old"}) in lab.copies
+        assert result == OLD or last_backup in lab.copies
+
+    after_each_kill(
+        tmp_path, monkeypatch, lambda it: it.breaks(*broken), lambda it: it.deploy(1), check
+    )
 
 
-def test_a_killed_second_try_of_a_renamed_service_is_rolled_back_too(tmp_path, monkeypatch):
+def test_a_killed_second_try_of_a_renamed_service_ends_with_one_up_too(tmp_path, monkeypatch):
     def fail_once(lab):
         lab.breaks(1)
         lab.deploy(1, service="renamed")
 
-    for lab in killed_labs(tmp_path, monkeypatch, fail_once, Lab.up):
-        assert (lab.up(), lab.state, lab.stage("x")) == (1, OLD, None)
+    def check(lab):
+        result = NEW if lab.runs_new_version else OLD
+        assert (lab.up(), lab.state, lab.stage("x")) == (1, result, None)
+
+    after_each_kill(tmp_path, monkeypatch, fail_once, Lab.up, check)
 
 
 def test_one_more_up_ends_an_undo_that_was_killed_after_any_change(tmp_path, monkeypatch):
@@ -292,11 +305,13 @@ def test_one_more_up_ends_an_undo_that_was_killed_after_any_change(tmp_path, mon
         lab.data("x_data").rows.add("new")
         lab.starts = []
 
-    for lab in killed_labs(tmp_path, monkeypatch, prepare, lambda it: it.command(undo.undo)):
+    def check(lab):
         assert (lab.up(), lab.stage("x")) == (0, None)
         # Before the lock file has the old version, the files still ask for the new one.
         assert lab.state == (OLD if lab.locks.of("x") else NEW)
         assert ("undone-update", 1, {"old", "new"}) in lab.copies
+
+    after_each_kill(tmp_path, monkeypatch, prepare, lambda it: it.command(undo.undo), check)
 
 
 def test_a_new_version_that_has_served_since_a_kill_keeps_its_rows(lab):
@@ -307,20 +322,75 @@ def test_a_new_version_that_has_served_since_a_kill_keeps_its_rows(lab):
     assert "goes back to an older version" in lab.text
 
 
-def test_rows_of_a_version_that_failed_after_a_kill_outlast_later_failures(lab):
-    assert lab.kill(lambda: lab.deploy(1), lambda: lab.data("x_data").schema == 1)
+@pytest.mark.parametrize("stage", [Stage.TRYING, Stage.RESTORING])
+def test_a_version_that_fails_after_it_has_served_unwatched_keeps_its_rows(lab, stage):
+    lab.unhealthy = {(APP, 1)}
+    assert lab.kill(lambda: lab.deploy(1), lambda: lab.runs_new_version and lab.stage("x") is stage)
     lab.data("x_data").rows.add("new")
+    assert (lab.up(), lab.state, lab.stage("x")) == (1, (1, 1, {"old", "new"}), None)
+    assert "`make update APP=x UNDO=1`" in lab.text
+
+
+def remove_by_hand(lab):
+    lab.swarm.clear()
+    lab.schedule()
+
+
+@pytest.mark.parametrize(("stack", "release"), [("x", 1), ("x", 2), ("z", 1)])
+@pytest.mark.parametrize("remove", [Lab.up, remove_by_hand])
+def test_a_stack_that_is_removed_during_an_update_returns_with_every_row(
+    lab, remove, stack, release
+):
+    assert lab.kill(lambda: lab.deploy(1), lambda: lab.runs_new_version)
+    lab.data("x_data").rows.add("new")
+    lab.stacks.clear()
+    remove(lab)
+    lab.write(release, stack=stack)
+    lab.stacks[stack]["volumes"]["data"] = {"name": "x_data"}
+    assert (lab.up(), lab.stage("x"), lab.data("x_data").rows) == (0, None, {"old", "new"})
+
+
+def with_migration(lab, release, **keys):
+    lab.write(release, depends_on=["migrate"])
+    migrate = {"image": f"{APP}:1.{release}.0", "volumes": ["data:/data"], **keys}
+    lab.stacks["x"]["services"]["migrate"] = migrate
+    return lab.up()
+
+
+@pytest.mark.parametrize("then", [0, 1])
+@pytest.mark.parametrize(("keys", "schema"), [({}, 0), ({"ports": ["8000:80"]}, 1)])
+def test_a_failing_migration_is_rolled_back_after_a_kill_unless_users_can_reach_it(
+    lab, then, keys, schema
+):
+    assert with_migration(lab, 0, **keys) == 0
     lab.breaks(1)
-    assert ([lab.up() for _ in range(3)], lab.state) == ([1, 1, 1], OLD)
-    assert ("undone-update", 1, {"old", "new"}) in lab.copies
+    assert lab.kill(lambda: with_migration(lab, 1, **keys), lambda: lab.runs_new_version)
+    with_migration(lab, then, **keys)
+    assert (lab.data("x_data").schema, "x_web" in lab.tasks) == (schema, not schema)
+
+
+@pytest.mark.parametrize("then", [0, 1])
+def test_rows_of_an_unchanged_service_get_a_new_backup_if_the_new_image_had_not_started(lab, then):
+    def deploy(release):
+        lab.write(release)
+        lab.stacks["x"]["services"]["api"] = {"image": f"{OTHER}:1.0.0", "volumes": ["data:/data"]}
+        return lab.up()
+
+    lab.releases.publish(OTHER)
+    deploy(0)
+    lab.breaks(1)
+    assert lab.kill(lambda: deploy(1), lambda: lab.stage("x") is Stage.TRYING and lab.tasks)
+    lab.data("x_data").rows.add("new")
+    assert (deploy(then), lab.data("x_data").schema) == (then, 0)
+    assert (lab.data("x_data").rows, sorted(lab.tasks)) == ({"old", "new"}, ["x_api", "x_web"])
 
 
 @pytest.mark.parametrize("stage", UNFINISHED)
 def test_status_reports_an_interrupted_update_until_an_undo_ends_it(lab, stage):
     lab.interrupt(stage)
-    assert [it.message for it in lab.problems] == [
-        "the update of x has not ended; `make up` ends it"
-    ]
+    (problem,) = lab.problems
+    assert problem.message.startswith("the update of x has not ended; `make up` ends it")
+    assert ("keeps what users have written" in problem.message) is lab.runs_new_version
     lab.command(undo.undo)
     assert (lab.state, lab.problems, lab.up(), lab.state) == (OLD, [], 0, OLD)
 
@@ -336,22 +406,15 @@ def test_a_killed_run_cannot_go_on_once_a_later_one_has_taken_over(lab):
     assert journal.read_all(manager) == {"x": later}
 
 
-def test_rows_written_after_a_rollback_that_stopped_nothing_outlast_later_failures(lab):
-    lab.unhealthy = {(APP, 1)}
-    assert lab.kill(lambda: lab.deploy(1), lambda: lab.stage("x") is Stage.RESTORING)
-    lab.data("x_data").rows.add("new")
-    assert ([lab.up() for _ in range(3)], lab.state) == ([1, 1, 1], OLD)
-    assert ("undone-update", 1, {"old", "new"}) in lab.copies
-
-
 @pytest.mark.parametrize("stage", UNFINISHED)
 def test_an_interrupted_update_ends_before_a_renamed_stack_gets_its_volume(lab, stage):
     lab.interrupt(stage)
+    schema = int(lab.runs_new_version)
     lab.write(2, stack="z")
     lab.stacks["z"]["volumes"]["data"] = {"name": "x_data"}
     del lab.stacks["x"]
     assert (lab.up(), lab.stage("x"), lab.data("x_data").schema) == (0, None, 2)
-    assert lab.copies[-1] == ("before-update", 0, {"old"})
+    assert lab.copies[-1] == ("before-update", schema, {"old"})
 
 
 def test_a_destroy_first_ends_a_rollback_that_has_begun_to_restore(lab, monkeypatch):
@@ -359,7 +422,9 @@ def test_a_destroy_first_ends_a_rollback_that_has_begun_to_restore(lab, monkeypa
     manager = lab.machines["a"]
     services.stop(manager, journal.read_all(manager)["x"])
     monkeypatch.setattr(swarm_end, "manager_of", lambda _: nullcontext(manager))
-    swarm_end._end_rollbacks({}, [*lab.hosts.values()], manager)
+    monkeypatch.setattr(swarm_end, "stop_all", lambda *_: None)
+    monkeypatch.setattr(swarm_end, "leader_of", lambda _: ("", "a"))
+    swarm_end._stop_tasks({}, [*lab.hosts.values()])
     assert (lab.data("x_data").schema, lab.stage("x")) == (0, None)
 
 
@@ -390,11 +455,13 @@ def test_an_older_tag_of_a_stopped_stack_is_held_back_at_the_start(lab):
     assert "goes back to an older version" in lab.text
 
 
-def test_a_stop_does_not_accept_the_untried_version_of_an_interrupted_update(lab):
-    lab.breaks(1)
-    assert lab.kill(lambda: lab.deploy(1), lambda: lab.data("x_data").schema == 1)
+def test_a_stop_ends_an_interrupted_update_which_can_still_be_undone(lab):
+    assert lab.kill(lambda: lab.deploy(1), lambda: lab.runs_new_version)
     lab.stopped = True
-    assert (lab.up(), lab.data("x_data").schema, lab.stage("x")) == (0, 0, None)
+    assert (lab.up(), lab.data("x_data").schema, lab.stage("x")) == (0, 1, None)
+    lab.stopped, lab.starts = False, []
+    lab.command(undo.undo)
+    assert lab.state == OLD
 
 
 def test_the_undo_of_an_interrupted_start_does_not_migrate_the_data_again(lab):
@@ -559,10 +626,10 @@ def test_keep_ends_an_older_releases_update_with_the_installed_version(lab, stag
     assert (lab.state, lab.problems, lab.up(), lab.state) == (result, [], 0, result)
 
 
-@pytest.mark.parametrize("stage", [Stage.COPYING, Stage.TRYING])
-def test_an_older_releases_update_is_rolled_back_if_its_version_fails(lab, stage):
+@pytest.mark.parametrize(("stage", "result"), [(Stage.COPYING, OLD), (Stage.TRYING, NEW)])
+def test_an_older_releases_failing_update_is_rolled_back_unless_it_had_started(lab, stage, result):
     leave_in_lock_file(lab, stage)
     lab.breaks(1)
-    with pytest.raises(OperationError, match="The update has failed"):
+    with pytest.raises(OperationError, match="fail"):
         lab.command(update.update)
-    assert (lab.state, lab.problems, lab.up(), lab.state) == (OLD, [], 0, OLD)
+    assert (lab.state, lab.stage("x")) == (result, None)

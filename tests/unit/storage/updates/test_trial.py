@@ -135,14 +135,11 @@ def test_the_stack_is_not_left_stopped_when_the_program_has_ended(run):
     assert run.done[-1] == "roll_back x"
 
 
-@pytest.mark.parametrize(("is_resumed", "last"), [(False, "roll_back x"), (True, "x_db")])
-def test_a_failure_elsewhere_rolls_back_a_trial_that_lacks_a_rollout_unless_it_may_have_served(
-    run, monkeypatch, is_resumed, last
-):
+def test_a_failure_elsewhere_rolls_back_a_trial_that_lacks_a_rollout(run, monkeypatch):
     monkeypatch.setattr(trial, "_IDLE_SECONDS", 0)
-    run.roll_out("x_db", is_resumed=is_resumed)
+    run.roll_out("x_db")
     run.pool.submit(shared(trial._Trials).await_all).result(PATIENCE)
-    assert (run.done[-1], "this run lacks x_web" in run.said[0]) == (last, True)
+    assert (run.done[-1], "this run lacks x_web" in run.said[0]) == ("roll_back x", True)
 
 
 @pytest.mark.parametrize(("volume", "waits"), [("data", True), ("other", False)])

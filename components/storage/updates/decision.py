@@ -1,0 +1,144 @@
+"""Decides what becomes of an update that no run attends any more. Does no I/O of its own.
+
+Nobody has seen what its services did meanwhile, and Swarm remembers only their last few tasks. So
+the old data returns unasked only if no service that users reach has been started since the backup.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import ClassVar
+
+from components.images.versions.update_record import Stage, Update
+from components.remote.swarm_objects import ServiceObject, ServiceSpec
+from components.services import holds
+from components.services.holds import Hold
+from components.services.readiness.convergence import update_state
+from components.storage.downgrades.image_history import is_same_image
+from components.storage.downgrades.version_model import PlannedService
+
+from . import services, steps
+from .journal import Journal
+from .steps import Lab, Rollback
+
+# All services of the swarm, by name.
+type Services = Mapping[str, ServiceObject]
+
+
+@dataclass(frozen=True)
+class Continue:
+    """This run's rollouts go on with the trial. If it ``may_have_served``, a failure keeps it."""
+
+    words: ClassVar = "continuing its interrupted update"
+    update: Update
+    may_have_served: bool
+
+    def run(self, lab: Lab) -> None:
+        # The flag keeps the data of a later rollback from being deleted.
+        lab.record(replace(self.update, stage=Stage.TRYING, undone=0, may_have_served=True))
+
+
+@dataclass(frozen=True)
+class Keep:
+    """The data stays as it is, and so does its backup."""
+
+    words: ClassVar = "its interrupted update may have served users, so its data stays"
+    update: Update
+
+    def run(self, lab: Lab) -> None:
+        steps.keep(lab)
+
+
+@dataclass(frozen=True)
+class Cancel:
+    """No new image has met the data, so the old version starts on it as it is."""
+
+    words: ClassVar = "cancelling its interrupted update, which has started no new image"
+    update: Update
+
+    def run(self, lab: Lab) -> Rollback:
+        return steps.cancel(self.update, lab)
+
+
+@dataclass(frozen=True)
+class RollBack:
+    """The old version returns with the old data."""
+
+    words: ClassVar = "rolling back its interrupted update"
+    update: Update
+
+    def run(self, lab: Lab) -> Rollback:
+        return steps.roll_back(self.update, lab)
+
+
+type Action = Continue | Keep | Cancel | RollBack
+
+
+def decide(journal: Journal, swarm: Services, planned: Sequence[PlannedService] = ()) -> Action:
+    """``planned`` has the stack's services that this run is about to start. Without any, the action
+    ends the update."""
+    update = journal.update
+    if update.stage in (Stage.COPYING, Stage.RESTARTING) or update.is_undo:
+        return RollBack(update)
+    started = _started(journal, swarm)
+    has_users = any(_may_have_users(name, journal, swarm) for name in started)
+    # A rollback stops all services before it changes data.
+    if update.stage is Stage.RESTORING and not has_users:
+        return RollBack(update)
+    # A service that was removed may have done anything before.
+    is_unknown = not swarm.keys() >= {*(journal.services or update.changed)}
+    has_met_data = (
+        is_unknown or update.stage is Stage.RESTORING or bool(started & {*update.changed})
+    )
+    if has_users and not has_met_data:
+        # Continuing would leave their writes without a backup.
+        return Cancel(update)
+    if _is_planned(update, planned):
+        return Continue(update, may_have_served=has_users or is_unknown)
+    if has_users or is_unknown:
+        return Keep(update)
+    return RollBack(update) if has_met_data else Cancel(update)
+
+
+def _started(journal: Journal, swarm: Services) -> set[str]:
+    """Returns the update's services that may have had a task since it has stopped them."""
+
+    def may_have_run(name: str, service: ServiceObject) -> bool:
+        spec, old = service["Spec"], journal.services.get(name)
+        if Hold.UPDATE in holds.of(spec):
+            # `docker service rollback` brings the label back.
+            return update_state(service).startswith("rollback")
+        # A completed service gets no hold.
+        if old and old.has_ended:
+            return not is_same_image(services.image_of(spec), services.image_of(old.spec))
+        return not services.is_idle(spec)
+
+    return {
+        name
+        for name, service in swarm.items()
+        if services.is_member(service["Spec"], journal.stack, journal.update.volumes)
+        if may_have_run(name, service)
+    }
+
+
+def _may_have_users(name: str, journal: Journal, swarm: Services) -> bool:
+    """Returns false for a service that works only for others of its stack, such as a database or a
+    migration: one of those depends on it, and nothing else can reach it."""
+    spec = swarm[name]["Spec"]
+    outside = (other["Spec"] for key, other in swarm.items() if key not in journal.needs)
+    return (
+        name not in journal.depended_on
+        or bool(spec.get("EndpointSpec", {}).get("Ports"))
+        or any(_networks(spec) & _networks(other) for other in outside)
+    )
+
+
+def _networks(spec: ServiceSpec) -> set[str]:
+    return {attachment["Target"] for attachment in spec["TaskTemplate"].get("Networks") or ()}
+
+
+def _is_planned(update: Update, planned: Sequence[PlannedService]) -> bool:
+    """Returns whether the files still ask for the update's images, on its volumes."""
+    images = {service.service: service.image for service in planned}
+    mounted = {volume for service in planned for volume in service.mounts}
+    has_images = all(images.get(name) == new.reference() for name, new in update.new.items())
+    return bool(planned) and has_images and mounted.issuperset(update.volumes)

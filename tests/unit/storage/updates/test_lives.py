@@ -1,0 +1,45 @@
+"""The decision on interrupted updates keeps its rules in seeded lives, which notice mistakes."""
+
+import pytest
+
+from components.storage.updates import decision, interrupted, services
+from components.storage.updates.admission import Admission
+from components.storage.updates.decision import Cancel, Continue, Keep, RollBack
+from tests.support.interrupted_lives import live
+
+QUICK, MORE = range(40), range(40, 400)
+
+
+@pytest.mark.parametrize("seeds", [QUICK, pytest.param(MORE, marks=pytest.mark.integration)])
+def test_no_write_vanishes_no_old_version_meets_new_data_and_one_up_ends_it(tmp_path, seeds):
+    for seed in seeds:
+        live(seed, tmp_path)
+
+
+def deciding(mistake):
+    """Returns the patch with which ``mistake`` changes each action."""
+    return interrupted, "decide", lambda *facts: mistake(decision.decide(*facts))
+
+
+def instead(right, wrong):
+    return deciding(lambda action: wrong(action.update) if isinstance(action, right) else action)
+
+
+MISTAKES = {
+    "rolls back what has served": instead(Keep, RollBack),
+    "rolls back an unchanged service's writes": instead(Cancel, RollBack),
+    "cancels after a migration": instead(Keep, Cancel),
+    "forgets the users of a continued trial": instead(Continue, lambda it: Continue(it, False)),
+    "starts services that lack their new image": (services, "staying", services.held),
+    "leaves the journal of a removed stack": (Admission, "end_removed", lambda *_: None),
+}
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("mistake", MISTAKES)
+def test_the_lives_notice_a_mistake(tmp_path, monkeypatch, mistake):
+    monkeypatch.setattr(*MISTAKES[mistake])
+    with pytest.raises(AssertionError) as caught:  # noqa: PT012  any of the lives may fail
+        for seed in (*QUICK, *MORE):
+            live(seed, tmp_path)
+    print(caught.value.__notes__[0][:9])
