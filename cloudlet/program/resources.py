@@ -162,7 +162,11 @@ def stacks(
                 sent_images=images,
             ),
             pulumi.ResourceOptions(
-                depends_on=[swarm.takes_objects, *waits.get(name, ()), *gates.turn_of(name)]
+                depends_on=[
+                    gates.after_removals(swarm.takes_objects),
+                    *waits.get(name, ()),
+                    *gates.turn_of(name),
+                ]
             ),
         )
         for name in plan.order

@@ -24,7 +24,7 @@ from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import Access, hosts_of, leader_of, manager_of
 from components.services.stopping import stop_all
 from components.storage.downgrades import image_records
-from components.storage.updates import interrupted
+from components.storage.updates import interrupted, journal
 from components.storage.updates.swarm_lab import Site
 
 from . import joining, leaving
@@ -130,7 +130,8 @@ def _stop_tasks(props: _Inputs, hosts: Sequence[Host]) -> str:
         by_name = {host.name: host for host in hosts}
         # Nothing but the swarm knows that a rollback has restored only some volumes of its stack.
         site = Site(hosts=by_name, manager=partial(manager_of, props), echo=echo_once)
-        interrupted.end_each(site, lambda _: True)
+        for stack in journal.read_all(manager):
+            interrupted.abandon(site, stack)
         image_records.record_or_warn(manager, by_name, echo_once)
         stop_all(manager, hosts)
         return leader_of(manager)[1]

@@ -30,7 +30,7 @@ from components.remote import host_cache
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of
 from components.services.stack_order import StackOrder, in_dependency_order
-from components.state.records import Saved
+from components.state import identities
 from components.state.storage import DeployedVolumes
 
 from .cluster import Cluster
@@ -110,9 +110,8 @@ class Gates:
         self._is_real = not pulumi.runtime.is_dry_run() and not pulumi_compat.is_mocked()
         self._updating = run_options.current().updating
         self._first = plan.with_needs(self._updating)
-        if self._is_real:
-            # As an Output, so that Pulumi waits for it before it deletes anything.
-            pulumi.Output.from_input(self._end_removed(program_state.reader()))
+        # As an Output, so that Pulumi waits for it before it deletes anything.
+        self._removals = pulumi.Output.from_input(self._end_removed()) if self._is_real else None
 
     def know(self, spec: StackSpec) -> None:
         """Lets the other stacks' checks consider a stack that this run does not start."""
@@ -144,6 +143,13 @@ class Gates:
             }
 
         return gate
+
+    def after_removals(
+        self, resource: pulumi.Input[pulumi.Resource]
+    ) -> pulumi.Input[pulumi.Resource]:
+        """Returns a dependency on ``resource`` that also waits until the updates of removed stacks
+        have ended. Their rollback would revert what a rollout has sent meanwhile."""
+        return resource if self._removals is None else self._removals.apply(lambda _: resource)
 
     def turn_of(self, stack: str) -> list[pulumi.Input[pulumi.Resource]]:
         """Returns dependencies that make ``stack`` wait for the target of `cloudlet update`."""
@@ -219,25 +225,22 @@ class Gates:
                 f"run `{hint('up')}` for the whole stack"
             )
 
-    async def _end_removed(self, read_state: Callable[[], Saved]) -> None:
+    async def _end_removed(self) -> None:
         """Ends the unfinished updates of the stacks that have left the files, or have lost their
-        last volume."""
-        declared, limit = self._swarm.stacks, run_limit.current()
-        await declared.complete
-        if declared.may_lack_stacks or not DeployedVolumes.all(await in_thread(read_state)):
+        last volume, and so have no check that would."""
+        await self._swarm.stacks.complete
+        state, specs = await in_thread(program_state.reader()), self._specs
+        if not (records := DeployedVolumes.all(state)):
             return
-        # A rollback must not run beside the stack's rollouts. One that fails reports that itself.
-        without_data = [name for name, spec in self._specs.items() if not _has_versions(spec)]
-        ids = (self.stacks[name].service_ids.future() for name in without_data)
-        await asyncio.gather(*ids, return_exceptions=True)
-
-        def is_removed(stack: str) -> bool:
-            return not limit.waits(stack) and (stack in without_data or stack not in self._specs)
-
-        try:
-            await in_thread((await self._admission).end_removed, is_removed)
-        except PhoneError as error:
-            pulumi.warn(f"the unfinished updates cannot be read: {error}")
+        had_volumes = {group["stack"] for record in records for group in record.groups or ()}
+        absent = {*identities.docker_stacks(state).values()} - specs.keys()
+        left = had_volumes - {name for name, spec in specs.items() if pinned_volumes(spec)}
+        removed = {name for name in absent | left if name and not run_limit.current().waits(name)}
+        if removed and not self._swarm.stacks.may_lack_stacks:
+            try:
+                await in_thread((await self._admission).end_removed, removed)
+            except PhoneError as error:
+                pulumi.warn(f"the unfinished updates cannot be read: {error}")
 
     async def _check_versions(self, spec: StackSpec, planned: Sequence[PlannedService]) -> Ruling:
         decision = await in_thread((await self._admission).admit, spec, planned)

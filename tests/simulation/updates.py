@@ -41,7 +41,7 @@ class Updates:
         self._failed = {}
         for name in _TASKS.split():
             setattr(self._computer, f"_volume_update_{name}", getattr(self, f"_{name}"))
-        for name in ("watch", "has_served", "await_no_tasks", "put_back"):
+        for name in ("watch", "await_no_tasks", "put_back"):
             setattr(self._computer, name, getattr(self, f"_{name}"))
 
     @property
@@ -129,9 +129,6 @@ class Updates:
         self._computer.sleep(WATCH_SECONDS)
         self._versions.manager()
         return "" if self._is_well() else UNWELL
-
-    def _has_served(self, _manager, pending, _seconds):
-        return self._lab.swarm.version == _number(pending.update.new) and self._is_well()
 
     def _await_no_tasks(self, *_):
         self._computer.wait_until(lambda: not self._lab.swarm.serving(), 60)

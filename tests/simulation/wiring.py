@@ -87,7 +87,6 @@ class Wiring:
             (capture, "sending", self._method("sending")),
             (watching, "watch", self._method("watch")),
             (SwarmLab, "put_back", self._method("put_back")),
-            (services, "has_served", self._method("has_served")),
             (services, "stopping", stopping),
             (services, "update_service", _update_service),
             (services, "wait_converged", lambda *_, **__: self.computer.wait_restarted()),

@@ -48,6 +48,7 @@ from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.run import begin_run
 from components.services import holds, stack_order, stopping
 from components.services.readiness import waiting
+from components.services.specs import docker_spec
 from components.storage.downgrades import downgrade_check, downgrade_inputs
 from components.storage.downgrades.downgrade_check import DowngradeCheck
 from components.storage.folders import first_copy, last_deployment, source
@@ -249,6 +250,7 @@ class Machine:
             }
             for name, (image, volume) in self.lab.tasks.items()
             if self.lab.labels.get(volume, ["a"]) == [self.phone]
+            and not self.lab.has_completed(name)
         ]
         return tasks + self.containers
 
@@ -267,6 +269,8 @@ class Machine:
     def _task(self, name):
         lab = self.lab
         since, state = lab.since.get(name, 0), "failed" if lab.crashes(name) else "running"
+        if lab.has_completed(name):
+            state = "complete"
         return {
             "ID": f"{name}.{since}",
             "ServiceID": name,
@@ -274,7 +278,7 @@ class Machine:
             "NodeID": f"id-{lab.labels.get(lab.tasks[name][1], ['a'])[0]}",
             "Spec": lab.swarm[name]["TaskTemplate"],
             "CreatedAt": _timestamp(since),
-            "DesiredState": "shutdown" if lab.crashes(name) else "running",
+            "DesiredState": "running" if state == "running" else "shutdown",
             "Status": {"State": state, "Timestamp": _timestamp(since)},
         }
 
@@ -444,6 +448,10 @@ class ImitatedLab:
     def crashes(self, service):
         return service in self.tasks and self._release_of(service) in self.broken
 
+    def has_completed(self, service):
+        """A service with the key `setup` ends by itself."""
+        return service.endswith("_setup") and not self.crashes(service)
+
     def _converge(self, _manager, service, **_):
         if self.fault or self.crashes(service):
             raise waiting.ServiceFailedError(self.fault or f"{service} crashes")
@@ -526,7 +534,7 @@ class ImitatedLab:
 
     def lose_state(self):
         self.stored, self.looked_up, self.rolled_out, self.storage = {}, {}, {}, {}
-        self._sent = {}
+        self._sent, self._in_state = {}, set()
 
     def end_swarm(self):
         self.swarm, self.labels, self.tasks, self.members = {}, {}, {}, []
@@ -596,6 +604,7 @@ class ImitatedLab:
         begin_run()
         record_in_code(self.in_code)
         is_taken_over = not self.stored
+        self._in_state |= self.specs.keys()
         self._assign_volumes()
         declared = downgrade_inputs.declared(self.specs.values())
         check = DowngradeCheck(self.hosts, self._manager, declared, self.labels, Registries())
@@ -617,7 +626,7 @@ class ImitatedLab:
         else:
             self.swarm = {name: it for name, it in self.swarm.items() if name in declared}
             self.storage = {name: it for name, it in self.storage.items() if name in declared}
-            self.looked_up = looked_up
+            self.looked_up, self._in_state = looked_up, {*self.specs}
         self.schedule()
         return int(has_failed)
 
@@ -627,7 +636,7 @@ class ImitatedLab:
         first, held = order.with_needs(options.updating), set()
         site = Site(hosts=self.hosts, manager=self._manager, echo=self._say, now=self.now)
         admission = Admission(site, check, options, first)
-        admission.end_removed(lambda stack: stack not in self.specs)
+        admission.end_removed(self._in_state - self.specs.keys())
         for names in (first, [name for name in order.order if name not in first]):
             decisions = {name: self._admit(admission, self.specs[name]) for name in names}
             refused = (self.specs[name] for name in names if decisions[name] is None)
@@ -722,6 +731,9 @@ class ImitatedLab:
             # Pulumi does not see what others have done to an unchanged service.
             if name in decision.forced or name not in self.swarm or self._sent.get(name) != wanted:
                 props = {"plan": decision.trial.dump()} if decision.trial else {}
+                if self._sent.get(name, wanted) != wanted:
+                    # The service's Drain records that a different spec may be sent.
+                    self._sent[name] = None
                 with taking_part(name, "swarm", props, lambda: site):
                     self._stop_predecessors(spec)
                     self.send(copy.deepcopy(wanted))
@@ -731,7 +743,7 @@ class ImitatedLab:
 
     def _stop_predecessors(self, spec):
         volumes = {name for it in spec.services.values() for name in it.pinned_volumes}
-        for name in self._handed_over() & self.swarm.keys():
+        for name in self.swarm.keys() - {*downgrade_inputs.declared(self.specs.values())}:
             if in_swarm.mounted(self.swarm[name], volumes):
                 holds.begin(self.swarm[name], holds.Hold.HANDOVER)
 
@@ -748,11 +760,16 @@ class ImitatedLab:
             {"Type": "volume", "Source": it.source, "Target": it.target, "ReadOnly": it.read_only}
             for it in service.mounts
         ]
-        ports = [{"Protocol": it.protocol, "TargetPort": it.target} for it in service.ports]
+        ports = [
+            {"Protocol": it.protocol, "TargetPort": it.target} for it in docker_spec._ports(service)
+        ]
         return {
             "Name": name,
             "EndpointSpec": {"Ports": ports} if ports else {},
             "Labels": {NAMESPACE_LABEL: spec.name} | stopped,
             "Mode": {"Replicated": {"Replicas": service.started_replicas}},
-            "TaskTemplate": {"ContainerSpec": {"Image": self.planned[name], "Mounts": mounts}},
+            "TaskTemplate": {
+                "ContainerSpec": {"Image": self.planned[name], "Mounts": mounts},
+                **({"RestartPolicy": {"Condition": "none"}} if service.name == "setup" else {}),
+            },
         }

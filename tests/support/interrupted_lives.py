@@ -16,16 +16,16 @@ from pathlib import Path
 import pytest
 
 from cloudlet.operations.updates import undo, update
-from cloudlet.operations.volumes import homes
+from cloudlet.operations.volumes import open_updates
 from components.base.errors import CloudletError
 from components.storage.downgrades import downgrade_inputs
 from components.storage.updates import journal
 from tests.support.imitated_lab import ImitatedLab
 
-APP, OTHER = "acme/app", "acme/other"
+APP, WORKER, OTHER = "acme/app", "acme/worker", "acme/other"
 RELEASES = 6
-# The services beside the application. Users reach `api` directly, but never `db` or `migrate`.
-COMPANIONS = ("db", "migrate", "worker", "api")
+# The services beside the application. Only `worker` and `api` acknowledge writes.
+COMPANIONS = ("db", "migrate", "setup", "worker", "api")
 # About how many changes the updates make, from that of a small stack to a large one's rollback.
 CHANGES = (10, 18, 45)
 
@@ -38,6 +38,7 @@ class Life(ImitatedLab):
         self.chance = random.Random(seed)
         for _ in range(RELEASES):
             self.releases.publish(APP)
+            self.releases.publish(WORKER)
         self.releases.publish(OTHER)
         self.companions = [name for name in COMPANIONS if self.chance.random() < 0.35]
         self.name, self.server, self.release = "x", "web", 0
@@ -56,7 +57,12 @@ class Life(ImitatedLab):
             "db": {"image": other, "volumes": ["db:/data"]},
             "api": {"image": other, "volumes": ["api:/data"]},
             "migrate": {"image": app, "volumes": ["data:/data"]},
-            "worker": {"image": app, "volumes": ["data:/data"], "depends_on": [self.server]},
+            "setup": {"image": app, "volumes": ["data:/data"]},
+            "worker": {
+                "image": app.replace(APP, WORKER),
+                "volumes": ["data:/data"],
+                "depends_on": [self.server],
+            },
         }
         services = {name: known[name] for name in self.companions}
         server = {"image": app, "volumes": ["data:/data"], "ports": ["8000:80"]}
@@ -74,7 +80,7 @@ class Life(ImitatedLab):
     def serve(self):
         for name, (_, volume) in self.tasks.items():
             key = name.partition("_")[2]
-            if key in ("db", "migrate") or self.crashes(name):
+            if key in ("db", "migrate", "setup") or self.crashes(name):
                 continue
             has_db = key == self.server and any(it == "x_db" for _, it in self.tasks.values())
             for written in (volume, *["x_db"] * has_db):
@@ -125,8 +131,8 @@ class Life(ImitatedLab):
             update.update(replace(self.application(self.name), is_unattended=True), yes=False)
 
     def replace_data(self):
-        """Does what `restore`, `move` and `cp` begin with."""
-        homes.end_updates(self.deployed, ["x_data"], self.said.append)
+        """Does what `restore` and `cp` begin with."""
+        open_updates.end(self.deployed, ["x_data"], self.said.append)
         assert not journal.read_all(self.machines["a"]), "an update outlives a restore"
 
     def tell(self, what):

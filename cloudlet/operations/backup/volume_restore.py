@@ -15,6 +15,7 @@ from cloudlet.operations.volumes import (
     homes,
     in_place,
     mounted,
+    open_updates,
     running_images,
     volume_files,
 )
@@ -123,7 +124,8 @@ def restore_and_move(
                 f"{error}\nBefore a new version can start, `{start}` must put the volume on a phone"
             ) from None
 
-    with homes.locked(move.lab, move.group.volumes, move.echo):
+    with homes.locked(move.lab, move.echo):
+        open_updates.end(move.lab, move.group.volumes, move.echo)
         move.run(
             _others(move, [replacement.volume for replacement in restored]),
             restored,

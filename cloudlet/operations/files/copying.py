@@ -9,7 +9,7 @@ from pathlib import Path
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
-from cloudlet.operations.volumes import in_place
+from cloudlet.operations.volumes import in_place, open_updates
 from cloudlet.operations.volumes.delete import NoSuchVolumeError
 from cloudlet.terminal.progress import ByteCounter, reporting
 from components.base.batching import batches
@@ -51,6 +51,9 @@ def copy_files(
         request, phone = only_kept(Receipts(lab_folder(), lab.stack.name), request, phone)
     with explained(lab, request, NoSuchVolumeError):
         location = place.find(lab, request, phone)
+    # Without a manager, `cp` works all the same.
+    if request.is_upload and location.user is not None:
+        open_updates.end(lab, [request.volume], echo)
 
     def replace_volume(size: int, stage: Callable[[], None]) -> None:
         stack = on_phones.stack_of(location.host, request.volume)

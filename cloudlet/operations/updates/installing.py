@@ -27,9 +27,9 @@ from .running_lab import RunningLab
 from .services import RunningService
 
 
-def install(app: RunningLab, update: Update, began: int, *, may_have_served: bool = False) -> None:
-    """Gives the stack the update's new images. ``began`` names any backup that `up` must make. An
-    interrupted update that ``may_have_served`` is not rolled back.
+def install(app: RunningLab, update: Update, began: int, *, keeps_data: bool = False) -> None:
+    """Gives the stack the update's new images. ``began`` names any backup that `up` must make. With
+    ``keeps_data``, a failure is not rolled back.
 
     Raises:
         OperationError, PhoneError: the new version does not run.
@@ -41,7 +41,7 @@ def install(app: RunningLab, update: Update, began: int, *, may_have_served: boo
     app.allow_start()
     try:
         if not app.up(began=began, long_starts=update.health_checked):
-            if may_have_served:
+            if keeps_data:
                 raise OperationError(f"The update of {app.stack} has failed, for the reason above")
             raise _after_failed_up(app, update, before, running)
         if (fault := _mismatch(app, update)) and not _touched(app, update, running):
@@ -56,7 +56,7 @@ def install(app: RunningLab, update: Update, began: int, *, may_have_served: boo
         raise
     # After an interruption, the backups may be those of a different run.
     made = installed.last_update_of(app) or update
-    if fault and may_have_served:
+    if fault and keeps_data:
         raise OperationError(f"{fault}\n{not_rolled_back(app.stack)}")
     if fault:
         app.echo(f"{fault}\nRolling back the update")

@@ -4,10 +4,10 @@ from copy import deepcopy
 from dataclasses import replace
 
 from components.images.versions.update_record import Stage, Update
-from components.services import holds, jobs
-from components.services.holds import Hold
+from components.services import jobs
 from components.services.sending import wants_tasks
-from components.storage.updates import journal, plan, services, steps
+from components.storage.updates import interrupted, journal, plan, services, steps
+from components.storage.updates.decision import Keep
 from components.storage.updates.journal import Journal, OldService
 from components.storage.updates.swarm_lab import SwarmLab
 from components.storage.volumes import in_swarm
@@ -23,14 +23,17 @@ def pending(app: RunningStack) -> SwarmLab | None:
     return SwarmLab(site=app.site, journal=written) if written else None
 
 
+def keeps_data(lab: SwarmLab) -> bool:
+    """Returns whether only the user may roll this unfinished update back."""
+    with lab.site.manager() as manager:
+        return isinstance(interrupted.action_for(manager, lab.journal), Keep)
+
+
 def for_undo(app: RunningStack, update: Update) -> SwarmLab:
     """Returns what rolls the stack back to the update's old images and data. The services keep
     their other settings. Nothing is stored or changed yet."""
     with app.manager() as manager:
         present = services.observe(manager, app.stack, update.volumes)
-    for service in present.values():
-        # The old data is right for a service that an update has left stopped.
-        holds.end(service.spec, Hold.UPDATE)
     images = {name: service.image for name, service in app.services().items()}
     for name, version in renames.followed(update, images).old.items():
         if name in present:

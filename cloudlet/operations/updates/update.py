@@ -14,7 +14,7 @@ from components.project.hints import hint
 from components.services.specs import updating
 from components.storage.downgrades import downgrade_inputs
 from components.storage.updates import data, interrupted
-from components.storage.updates.decision import Keep
+from components.storage.updates.swarm_lab import SwarmLab
 
 from . import installed, journals, outages, pages, rebuilding, rollback, undo, versions
 from .installing import how_to_hold, install
@@ -33,19 +33,22 @@ def update(app: RunningLab, *, yes: bool) -> None:
     in_lock = journals.move_out_of_lock(app)
     lab = journals.pending(app)
     pending = installed.pinnable(app, lab.journal.update) if lab else in_lock
-    with app.manager() as manager:
-        is_kept = lab is not None and isinstance(interrupted.action_for(manager, lab.journal), Keep)
-    if pending and is_kept and not installed.is_in_files(app, pending):
-        interrupted.settle(app.site, app.stack)
-        pending = None
-    if pending is None:
-        if prepared := _prepare(app, yes=yes):
-            install(app, prepared, prepared.began)
+    keeps_data = lab is not None and journals.keeps_data(lab)
+    if pending and (not keeps_data or installed.is_in_files(app, pending)):
+        _resume(app, pending, lab, keeps_data=keeps_data)
         return
+    if lab:
+        # The files name a different version by now, which gets an update of its own.
+        interrupted.settle(app.site, app.stack)
+    if prepared := _prepare(app, yes=yes):
+        install(app, prepared, prepared.began)
+
+
+def _resume(app: RunningLab, pending: Update, lab: SwarmLab | None, *, keeps_data: bool) -> None:
     app.echo(f"the last update of {app.stack} has not ended, so this run resumes it")
     pending = rollback.with_present_names(app, pending)
-    if is_kept or pending.stage in (Stage.COPYING, Stage.TRYING):
-        install(app, pending, _start_time(app.now(), pending), may_have_served=is_kept)
+    if keeps_data or pending.stage in (Stage.COPYING, Stage.TRYING):
+        install(app, pending, _start_time(app.now(), pending), keeps_data=keeps_data)
         return
     outcome = undo.go_back(app, pending, lab)
     if not pending.is_undo:

@@ -3,7 +3,6 @@
 from collections.abc import Callable, Collection, Generator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
-from functools import partial
 from typing import Any
 
 from cloudlet.operations import last_deployed
@@ -17,7 +16,6 @@ from components.placement.groups import VolumeGroup, volume_groups
 from components.project.file_lock import exclusive
 from components.project.hints import hint
 from components.project.layout import current_layout
-from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host
 from components.remote.swarm_api import any_manager
@@ -25,9 +23,6 @@ from components.state import state_edits
 from components.state.saved_state import resources_in
 from components.state.storage import stored_volumes
 from components.storage.backups.backup_destinations import volumes_of
-from components.storage.updates import interrupted
-from components.storage.updates.journal import Journal
-from components.storage.updates.swarm_lab import Site
 from components.storage.volumes import choosing, inventory
 from components.storage.volumes.decision import DataState
 from components.storage.volumes.scan_model import VolumeScan
@@ -58,35 +53,13 @@ class Homes:
 
 
 @contextmanager
-def locked(
-    lab: DeployedLab, volumes: Collection[str], echo: Callable[[str], None]
-) -> Generator[None]:
-    """Takes a local lock, so that only one command at a time moves or replaces volumes, and ends
-    the interrupted updates of ``volumes``."""
+def locked(lab: DeployedLab, echo: Callable[[str], None]) -> Generator[None]:
+    """Takes a local lock, so that only one command at a time moves or replaces volumes."""
     lock = current_layout().generated / f"move-{lab.swarm_id}.lock"
     with exclusive(lock, lambda: echo("waiting until a different move or restore has ended")):
         # The command that had the lock may have changed the state.
         exports.forget()
-        end_updates(lab, volumes, echo)
         yield
-
-
-def end_updates(lab: DeployedLab, volumes: Collection[str], echo: Callable[[str], None]) -> None:
-    """Ends the interrupted updates of these volumes. Their rollback would otherwise undo the work
-    of the calling command. Raises OperationError if a run still attends one."""
-
-    def is_meant(written: Journal) -> bool:
-        if has_volume := not {*written.update.volumes}.isdisjoint(volumes):
-            lab.stack.refuse_running()
-        return has_volume
-
-    if lab.swarm_id:
-        # Only a task's own phone has its ports, and the results of its health check.
-        host_cache.remember_all(lab.hosts)
-        # A new role in the lab's file may not have been applied yet.
-        hosts = sorted(lab.hosts.values(), key=lambda host: host not in lab.managers)
-        manager = partial(any_manager, hosts, lab.swarm_id)
-        interrupted.end_each(Site(hosts=lab.hosts, manager=manager, echo=echo), is_meant)
 
 
 def find_homes(lab: DeployedLab, measured: Collection[str] = ()) -> Homes:

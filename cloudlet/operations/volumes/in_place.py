@@ -15,7 +15,7 @@ from components.storage.volumes import in_swarm, inventory, on_phones, replacing
 from components.storage.volumes.decision import DataState, decide
 from components.storage.volumes.replacing import NoRoomError, VolumeReplacement
 
-from . import conflicts, downtime, homes, running_images
+from . import conflicts, downtime, homes, open_updates, running_images
 
 
 def replace_contents(
@@ -39,7 +39,8 @@ def replace_contents(
     holders: dict[str, list[str]] = {}
     for replacement in replacements:
         holders.setdefault(replacement.volume, []).append(replacement.host.name)
-    with homes.locked(lab, holders, echo):
+    with homes.locked(lab, echo):
+        open_updates.end(lab, holders, echo)
         lab_homes = homes.find_deployed_homes(lab)
         _refuse_former_homes(lab_homes, holders)
         downtime.refuse_unnamed_data(lab_homes, holders, lab.configured.all_stacks)

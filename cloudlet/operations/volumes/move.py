@@ -30,7 +30,7 @@ def move(lab: DeployedLab, volume: str, phone: str, echo: Print, *, copy: bool, 
         OperationError, PhoneError: the move is impossible or failed. No data is lost.
     """
     lab.host(phone)
-    with homes.locked(lab, [volume.partition(MOVED)[0]], echo):
+    with homes.locked(lab, echo):
         lab_homes = homes.find_homes(lab)
         group = group_of(volume if copy else volume.partition(MOVED)[0], lab_homes.groups)
         verdicts = choosing.verdicts_of(group, lab_homes.scan)

@@ -4,7 +4,7 @@ It first ends the update that an interrupted run has left, or lets this run cont
 """
 
 import os
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from threading import Lock
 
@@ -88,7 +88,7 @@ class Admission:
                 refusal, trial = self._protection(spec, planned, verdict, given, resumed)
                 ruling = replace(ruling, refusal=refusal)
             self._tried_volumes.update(trial.volumes if trial else ())
-            if trial and not trial.may_have_served:
+            if trial and not trial.keeps_data:
                 self._watched.add(spec.name)
             starts_now = starts and not (ruling.refusal or trial)
             warnings = self._check.record(spec.name, verdict, planned if starts_now else None)
@@ -112,12 +112,14 @@ class Admission:
         with self._mutex:
             return self._settle(stack, ()) is not None
 
-    def end_removed(self, is_removed: Callable[[str], bool]) -> None:
-        """Ends the unfinished updates of the stacks that this run removes. Raises PhoneError."""
+    def end_removed(self, stacks: Collection[str]) -> None:
+        """Ends the unfinished updates of stacks that this run removes. Raises PhoneError."""
         with self._mutex:
-            if any(map(is_removed, self._journals())):
-                interrupted.end_each(self._site, lambda written: is_removed(written.stack))
-                self._check.forget()
+            for stack in sorted(self._journals().keys() & stacks):
+                try:
+                    self._settle(stack, ())
+                except UpdateError as error:
+                    self._site.echo(f"warning: {error}")
 
     def _journals(self) -> Mapping[str, journal.Journal]:
         """Returns the journals that earlier runs have left. Raises PhoneError."""
@@ -247,7 +249,7 @@ class Admission:
     ) -> TrialPlan:
         update = resumed.update
         trial = self._trial(spec, planned, update.began, update.volumes, update.changed)
-        return replace(trial, is_resumed=True, may_have_served=resumed.may_have_served)
+        return replace(trial, is_resumed=True, keeps_data=resumed.keeps_data)
 
     def _trial(
         self,
@@ -267,7 +269,7 @@ class Admission:
             awaited=plan.with_dependents(spec, changing),
             needs=plan.needs_of(spec),
             servers=plan.servers_of(spec),
-            depended_on=plan.depended_on(spec),
+            internal=plan.internal_of(spec),
             is_by_update=spec.name == self._options.updating and bool(self._options.update_began),
             program=os.getpid(),
         )

@@ -75,15 +75,15 @@ class Attempt:
         if lab is None or not lab.journal.owner:
             return f"{stack} is unchanged"
         try:
-            if self.plan.may_have_served:
-                steps.keep(lab)
+            if self.plan.keeps_data:
+                steps.keep_data(lab)
                 return not_rolled_back(stack)
             return describe(stack, steps.roll_back(lab.journal.update, lab))
         except CloudletError as error:
-            return (
-                f"The rollback of {stack} has not ended: {error}\n"
-                f"No data is lost, and `{hint('up')}` goes on with it"
-            )
+            remedy = f"`{hint('up')}` goes on with it"
+            if lab.journal.update.stage is Stage.TRYING:
+                remedy = f"`{hint('update', app=stack, undo=True)}` brings back the old version"
+            return f"The rollback of {stack} has not ended: {error}\nNo data is lost, and {remedy}"
 
     def _back_up(self) -> SwarmLab:
         plan = self.plan
@@ -100,7 +100,7 @@ class Attempt:
             is_downgrade=plan.is_downgrade,
         )
         written = Journal(stack=plan.stack, update=update, services=old, needs=plan.needs)
-        lab = self._open(replace(written, depended_on=plan.depended_on))
+        lab = self._open(replace(written, internal=plan.internal))
         steps.back_up(update, lab)
         return lab
 

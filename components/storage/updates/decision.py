@@ -4,7 +4,7 @@ Nobody has seen what its services did meanwhile, and Swarm remembers only their 
 the old data returns unasked only if no service that users reach has been started since the backup.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import ClassVar
 
@@ -13,6 +13,7 @@ from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.services import holds
 from components.services.holds import Hold
 from components.services.readiness.convergence import update_state
+from components.services.specs.docker_spec import stack_of
 from components.storage.downgrades.image_history import is_same_image
 from components.storage.downgrades.version_model import PlannedService
 
@@ -26,11 +27,11 @@ type Services = Mapping[str, ServiceObject]
 
 @dataclass(frozen=True)
 class Continue:
-    """This run's rollouts go on with the trial. If it ``may_have_served``, a failure keeps it."""
+    """This run's rollouts go on with the trial. If it ``keeps_data``, a failure is no rollback."""
 
     words: ClassVar = "continuing its interrupted update"
     update: Update
-    may_have_served: bool
+    keeps_data: bool
 
     def run(self, lab: Lab) -> None:
         # The flag keeps the data of a later rollback from being deleted.
@@ -45,7 +46,7 @@ class Keep:
     update: Update
 
     def run(self, lab: Lab) -> None:
-        steps.keep(lab)
+        steps.keep_data(lab)
 
 
 @dataclass(frozen=True)
@@ -73,27 +74,32 @@ class RollBack:
 type Action = Continue | Keep | Cancel | RollBack
 
 
-def decide(journal: Journal, swarm: Services, planned: Sequence[PlannedService] = ()) -> Action:
+def decide(
+    journal: Journal,
+    swarm: Services,
+    planned: Sequence[PlannedService] = (),
+    completed: Collection[str] = (),
+) -> Action:
     """``planned`` has the stack's services that this run is about to start. Without any, the action
-    ends the update."""
+    ends the update. The tasks of the ``completed`` services have all ended with success."""
     update = journal.update
     if update.stage in (Stage.COPYING, Stage.RESTARTING) or update.is_undo:
         return RollBack(update)
     started = _started(journal, swarm)
+    if is_restoring := update.stage is Stage.RESTORING:
+        # A rollback stops all other services before it changes data.
+        started -= {*completed}
     has_users = any(_may_have_users(name, journal, swarm) for name in started)
-    # A rollback stops all services before it changes data.
-    if update.stage is Stage.RESTORING and not has_users:
-        return RollBack(update)
     # A service that was removed may have done anything before.
     is_unknown = not swarm.keys() >= {*(journal.services or update.changed)}
-    has_met_data = (
-        is_unknown or update.stage is Stage.RESTORING or bool(started & {*update.changed})
-    )
+    if is_restoring and not has_users:
+        return RollBack(replace(update, may_have_served=update.may_have_served or is_unknown))
+    has_met_data = is_unknown or is_restoring or bool(started & {*update.changed})
     if has_users and not has_met_data:
         # Continuing would leave their writes without a backup.
         return Cancel(update)
     if _is_planned(update, planned):
-        return Continue(update, may_have_served=has_users or is_unknown)
+        return Continue(update, keeps_data=has_users or is_unknown)
     if has_users or is_unknown:
         return Keep(update)
     return RollBack(update) if has_met_data else Cancel(update)
@@ -121,15 +127,10 @@ def _started(journal: Journal, swarm: Services) -> set[str]:
 
 
 def _may_have_users(name: str, journal: Journal, swarm: Services) -> bool:
-    """Returns false for a service that works only for others of its stack, such as a database or a
-    migration: one of those depends on it, and nothing else can reach it."""
-    spec = swarm[name]["Spec"]
-    outside = (other["Spec"] for key, other in swarm.items() if key not in journal.needs)
-    return (
-        name not in journal.depended_on
-        or bool(spec.get("EndpointSpec", {}).get("Ports"))
-        or any(_networks(spec) & _networks(other) for other in outside)
-    )
+    """Returns false for an internal service, unless one of a different stack is in its network."""
+    own = _networks(swarm[name]["Spec"])
+    others = (one["Spec"] for one in swarm.values() if stack_of(one["Spec"]) != journal.stack)
+    return name not in journal.internal or any(own & _networks(spec) for spec in others)
 
 
 def _networks(spec: ServiceSpec) -> set[str]:

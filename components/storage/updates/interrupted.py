@@ -1,6 +1,6 @@
 """Takes over an update that no run attends any more, and does what ``decision.py`` says."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 
 from components.base.errors import CloudletError
 from components.images.versions.update_record import Stage, Update
@@ -8,7 +8,7 @@ from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.storage.downgrades.version_model import PlannedService
 
-from . import journal, steps
+from . import journal, services, steps
 from .decision import Action, RollBack, decide
 from .journal import Journal
 from .steps import UpdateError
@@ -18,7 +18,9 @@ from .swarm_lab import Site, SwarmLab, describe
 def action_for(manager: Engine, written: Journal, planned: Sequence[PlannedService] = ()) -> Action:
     """Calls :func:`decide` with the swarm as it is now."""
     swarm = {service["Spec"]["Name"]: service for service in manager.get("/services")}
-    return decide(written, swarm, planned)
+    members = services.members(manager, written.stack, written.update.volumes)
+    completed = [name for name, service in members.items() if services.has_ended(manager, service)]
+    return decide(written, swarm, planned, completed)
 
 
 def settle(
@@ -44,16 +46,18 @@ def settle(
     return action
 
 
-def end_each(site: Site, is_meant: Callable[[Journal], bool]) -> None:
-    """Ends the updates whose services or data the caller is about to remove or replace. One that
-    cannot end now is only named, because that may be its remedy. Raises PhoneError."""
-    with site.manager() as manager:
-        journals = journal.read_all(manager).values()
-    for written in filter(is_meant, journals):
-        try:
-            settle(site, written.stack)
-        except UpdateError as error:
-            site.echo(f"warning: {error}{_half_restored(written.update)}")
+def abandon(site: Site, stack: str) -> None:
+    """Ends the stack's update, because its data is about to be replaced, or its swarm ends. If that
+    is impossible now, deletes the journal all the same: the volumes' image histories still keep an
+    old version off new data. Raises PhoneError."""
+    try:
+        settle(site, stack)
+    except UpdateError as error:
+        with site.manager() as manager:
+            written = journal.take_over(manager, stack)
+        if written:
+            SwarmLab(site=site, journal=written).close()
+            site.echo(f"warning: {error}. It is given up{_half_restored(written.update)}")
 
 
 def _half_restored(update: Update) -> str:

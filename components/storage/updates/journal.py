@@ -44,15 +44,15 @@ class OldService:
 
 @dataclass(frozen=True, kw_only=True)
 class Journal:
-    """``needs`` has, by service, those that must run before it starts. ``depended_on`` has all
-    services that another one depends on. Only the run that is the ``owner`` may act on the update.
+    """``needs`` has, by service, those that must run before it starts. ``internal`` is from
+    ``plan.internal_of``. Only the run that is the ``owner`` may act on the update.
     """
 
     stack: str
     update: Update
     services: Mapping[str, OldService]
     needs: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
-    depended_on: Sequence[str] = ()
+    internal: Sequence[str] = ()
     owner: str = ""
 
 
@@ -67,7 +67,7 @@ def create(manager: Engine, journal: Journal) -> Journal:
     """Stores a new journal, and returns it with its owner. Fails if the stack has one."""
     journal = replace(journal, owner=secrets.token_hex(8))
     services = {name: asdict(service) for name, service in journal.services.items()}
-    facts = {"services": services, "needs": journal.needs, "depended_on": journal.depended_on}
+    facts = {"services": services, "needs": journal.needs, "internal": journal.internal}
     data = json.dumps(facts).encode()
     spec = {
         "Name": _name(journal.stack),
@@ -147,7 +147,7 @@ def _parse(spec: Mapping[str, Any]) -> Journal:
         update=Update(**progress),
         services={name: OldService(**service) for name, service in data["services"].items()},
         needs=data["needs"],
-        depended_on=data.get("depended_on", ()),
+        internal=data.get("internal", ()),
         owner=labels[_OWNER_LABEL],
     )
 

@@ -30,11 +30,11 @@ class TrialPlan:
     """See :func:`needs_of`."""
     servers: Sequence[str]
     """See :func:`servers_of`."""
-    depended_on: Sequence[str] = ()
-    """See :func:`depended_on`."""
+    internal: Sequence[str] = ()
+    """See :func:`internal_of`."""
     is_resumed: bool = False
     """Whether an interrupted run has made the backups."""
-    may_have_served: bool = False
+    keeps_data: bool = False
     """Whether users may have written since then, so that a failure must not roll back."""
     is_downgrade: bool = False
     """Whether the user has accepted an image that is older than the data."""
@@ -67,10 +67,16 @@ def needs_of(spec: StackSpec) -> dict[str, list[str]]:
     }
 
 
-def depended_on(spec: StackSpec) -> list[str]:
-    """Returns the stack's services that are in the ``depends_on`` of another one."""
+def internal_of(spec: StackSpec) -> list[str]:
+    """Returns the services that work only for others of the stack, such as a database or a
+    migration: one of those depends on it, and it has no port and no external network."""
     keys = {key for service in spec.services.values() for key in service.depends_on}
-    return [f"{spec.name}_{key}" for key in sorted(keys)]
+    return [
+        f"{spec.name}_{key}"
+        for key, service in spec.services.items()
+        if key in keys and not service.ports
+        if not any(spec.networks[one.network].external for one in service.attachments)
+    ]
 
 
 def servers_of(spec: StackSpec) -> list[str]:

@@ -67,7 +67,7 @@ def observe(manager: Engine, stack: str, volumes: Collection[str]) -> dict[str, 
             id=service["ID"],
             spec=service["Spec"],
             is_serving=is_server,
-            has_ended=_has_ended(manager, service),
+            has_ended=has_ended(manager, service),
             listened=None if opened is None else [*map(str, sorted(opened))],
         )
     return observed
@@ -104,7 +104,7 @@ def stop(manager: Engine, journal: Journal) -> None:
     names = [
         name
         for name, service in present.items()
-        if not (is_idle(service["Spec"]) or _has_ended(manager, service))
+        if not (is_idle(service["Spec"]) or has_ended(manager, service))
     ]
     tasks = {name: manager.get("/tasks", filters={"service": [name]}) for name in names}
     for name in names:
@@ -121,26 +121,39 @@ def held(manager: Engine, journal: Journal) -> list[str]:
 
 
 def staying(manager: Engine, journal: Journal) -> list[str]:
-    """Returns the :func:`held` services that may run on the new version's data. That excludes those
-    that it no longer has, and those that still lack their new image."""
+    """Returns the :func:`held` services, except those that the new version no longer has."""
+    present = members(manager, journal.stack, journal.update.volumes)
+    return [
+        name
+        for name in held(manager, journal)
+        if name in journal.needs or stack_of(present[name]["Spec"]) != journal.stack
+    ]
+
+
+def postpone(manager: Engine, journal: Journal) -> list[str]:
+    """Leaves the :func:`held` services that lack their new image to their next rollout, and returns
+    them. They get that image, so that no later rollback starts the old one on the new data."""
     present, update = members(manager, journal.stack, journal.update.volumes), journal.update
 
-    def stays(name: str, spec: ServiceSpec) -> bool:
-        if name in update.changed:
-            return is_same_image(image_of(spec), update.new[name].reference())
-        return name in journal.needs or stack_of(spec) != journal.stack
+    def change(spec: ServiceSpec) -> None:
+        spec["TaskTemplate"]["ContainerSpec"]["Image"] = update.new[spec["Name"]].reference()
+        spec["Labels"][Hold.UPDATE] = "0"
 
-    return [name for name in held(manager, journal) if stays(name, present[name]["Spec"])]
+    names = [
+        name
+        for name in held(manager, journal)
+        if name in update.changed
+        if not is_same_image(image_of(present[name]["Spec"]), update.new[name].reference())
+    ]
+    for name in names:
+        update_spec(manager, f"/services/{name}", change)
+    return names
 
 
 def start(manager: Engine, journal: Journal, names: Collection[str]) -> None:
     """Starts these stopped services, each when those that it needs are ready. Returns when all are
     ready that others need, so that the next service does not crash for lack of its database."""
-    # An earlier update has left these stopped, because their image may be too old for the data.
-    names = {*names} - {
-        name for name, old in journal.services.items() if Hold.UPDATE in holds.of(old.spec)
-    }
-    needs = {name: {*journal.needs.get(name, ())} & names for name in sorted(names)}
+    needs = {name: {*journal.needs.get(name, ())} & {*names} for name in sorted(names)}
     needed = {name for group in journal.needs.values() for name in group}
     order = TopologicalSorter(needs)
     order.prepare()
@@ -257,7 +270,8 @@ def _faults(manager: Engine, journal: Journal, show: Callable[[str], None]) -> I
             yield str(error)
 
 
-def _has_ended(manager: Engine, service: ServiceObject) -> bool:
+def has_ended(manager: Engine, service: ServiceObject) -> bool:
+    """Returns whether the service's tasks have completed, as a migration's do."""
     progress = progress_of(manager, service["Spec"]["Name"], ignores_update=True)
     return is_done(ended=progress.ended, wanted=progress.wanted, is_kept=is_kept_ended(service))
 

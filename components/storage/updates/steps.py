@@ -118,7 +118,8 @@ class Lab(Protocol):
         ...
 
     def start_present(self) -> None:
-        """Starts the stopped services with the definitions that they have now."""
+        """Starts the stopped services with the definitions that they have now, except those that
+        lack their new image."""
 
 
 def copy_name(volume: str, moment: int) -> str:
@@ -185,7 +186,7 @@ def back_up(update: Update, lab: Lab) -> None:
     lab.record(replace(update, stage=Stage.TRYING))
 
 
-def keep(lab: Lab) -> None:
+def keep_data(lab: Lab) -> None:
     """Ends an update with the data as it is. All backups stay."""
     lab.start_present()
     lab.close()
@@ -201,7 +202,7 @@ def cancel(update: Update, lab: Lab) -> Rollback:
 
 def finish(update: Update, lab: Lab) -> None:
     """Ends an update with the new version. Its backups replace those of the update before."""
-    keep(lab)
+    keep_data(lab)
     if update.copies and not (update.is_downgrade or (update.old and update.only_adds)):
         _drop_earlier(update, update.began, Purpose.BEFORE_UPDATE, lab)
 
@@ -223,7 +224,7 @@ def roll_back(update: Update, lab: Lab) -> Rollback:
 
 
 def _keep_new_version(update: Update, lab: Lab) -> Rollback:
-    keep(lab)
+    keep_data(lab)
     return Rollback(update=update, is_done=False)
 
 

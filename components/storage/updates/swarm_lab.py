@@ -133,6 +133,8 @@ class SwarmLab:
     def start_present(self) -> None:
         self.check_owner()
         with self.site.manager() as manager:
+            for name in services.postpone(manager, self.journal):
+                self.site.echo(f"{name} stays stopped until `{hint('up')}` deploys it")
             services.start(manager, self.journal, services.staying(manager, self.journal))
 
 

@@ -30,7 +30,7 @@ MISTAKES = {
     "rolls back an unchanged service's writes": instead(Cancel, RollBack),
     "cancels after a migration": instead(Keep, Cancel),
     "forgets the users of a continued trial": instead(Continue, lambda it: Continue(it, False)),
-    "starts services that lack their new image": (services, "staying", services.held),
+    "starts services that lack their new image": (services, "postpone", lambda *_: []),
     "leaves the journal of a removed stack": (Admission, "end_removed", lambda *_: None),
 }
 

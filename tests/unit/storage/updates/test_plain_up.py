@@ -15,7 +15,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.updates import problems, undo, update, versions
 from cloudlet.operations.updates.keep import keep
 from cloudlet.operations.updates.versions import locked
-from cloudlet.operations.volumes import update_copies
+from cloudlet.operations.volumes import open_updates, update_copies
 from components import dynamic
 from components.images.versions import lock_file
 from components.images.versions.update_record import Stage, Update
@@ -415,6 +415,39 @@ def test_an_interrupted_update_ends_before_a_renamed_stack_gets_its_volume(lab, 
     del lab.stacks["x"]
     assert (lab.up(), lab.stage("x"), lab.data("x_data").schema) == (0, None, 2)
     assert lab.copies[-1] == ("before-update", schema, {"old"})
+
+
+def test_a_completed_service_does_not_keep_a_rollback_from_ending(lab):
+    def deploy(release):
+        lab.write(release)
+        lab.stacks["x"]["services"]["setup"] = {"image": f"{OTHER}:1.{release}.0"}
+        return lab.up()
+
+    for _ in range(2):
+        lab.releases.publish(OTHER)
+    deploy(0)
+    lab.unhealthy = {(APP, 1)}
+
+    def has_old_data():
+        return lab.stage("x") is Stage.RESTORING and not lab.data("x_data").schema
+
+    assert lab.kill(lambda: deploy(1), has_old_data)
+    assert (deploy(0), lab.state) == (0, OLD)
+
+
+def test_a_restore_does_not_delete_the_backup_that_it_is_to_put_back(lab):
+    lab.interrupt(Stage.TRYING)
+    names = [*lab.machines["b"].volumes]
+    with pytest.raises(OperationError, match="`make update APP=x UNDO=1` puts it back"):
+        open_updates.refuse_their_backups(lab.deployed, names)
+
+
+def test_no_rollback_follows_a_restore_although_the_update_could_not_end(lab):
+    lab.interrupt(Stage.RESTORING)
+    services.stop(lab.machines["a"], journal.read_all(lab.machines["a"])["x"])
+    deployed, lab.off = lab.deployed, {"b"}
+    open_updates.end(deployed, ["x_data"], lab.said.append)
+    assert (lab.stage("x"), "It is given up" in lab.text) == (None, True)
 
 
 def test_a_destroy_first_ends_a_rollback_that_has_begun_to_restore(lab, monkeypatch):
