@@ -175,7 +175,8 @@ class ServiceHandover:
     @contextmanager
     def undone_on_failure(self, *, is_wanted: bool) -> Generator[None]:
         """Lets the stopped services run again after an error, and adds that to its text."""
-        with unfinished.rolling_out(self._service):
+        giving = [*self._props.get("stops", ()), *self._props.get("may_stop", ())]
+        with unfinished.rolling_out(self._service, giving):
             try:
                 yield
             except CloudletError as error:

@@ -59,7 +59,8 @@ class _Run:
     def __init__(self) -> None:
         self.swarms: dict[str, _Swarm] = {}
         self.rolling_out: set[str] = set()
-        self.has_failed = False
+        # The services whose rollouts have failed, and their predecessors.
+        self.failed: set[str] = set()
 
 
 def watch(access: Mapping[str, Any], services: Collection[str]) -> None:
@@ -70,13 +71,14 @@ def watch(access: Mapping[str, Any], services: Collection[str]) -> None:
 
 
 @contextmanager
-def rolling_out(service: str) -> Generator[None]:
-    """Surrounds a rollout. A second Ctrl-C ends the run while that may still start its service."""
+def rolling_out(service: str, giving: Collection[str] = ()) -> Generator[None]:
+    """Surrounds a rollout, for which the services ``giving`` may stop. A second Ctrl-C ends the run
+    while that may still start its service."""
     shared(_Run).rolling_out.add(service)
     try:
         yield
     except Exception:
-        shared(_Run).has_failed = True
+        shared(_Run).failed.update([service, *giving])
         raise
     finally:
         shared(_Run).rolling_out.discard(service)
@@ -135,7 +137,8 @@ def _settle(swarm: _Swarm, deadline: Deadline) -> None:
     for name, record in sorted(predecessors.stopped(specs).items()):
         obstacle = resuming.obstacle(record, specs)
         # As after `--target`, no edit needs a correction if the successor has simply come.
-        may_be_wrong = shared(_Run).has_failed or record["is_final"] or not obstacle
+        has_failed = not shared(_Run).failed.isdisjoint([name, *record["successors"]])
+        may_be_wrong = has_failed or record["is_final"] or not obstacle
         if in_rollout():
             obstacle = "the run was ended during a rollout"
         if record["was_running"] or resuming.why_idle(specs[name], record):

@@ -165,6 +165,13 @@ def test_a_failed_successor_gives_everything_back_and_may_try_again(mesh, mode):
     assert mesh.running() == {"new": {1, 2}}
 
 
+def test_an_unrelated_failure_does_not_blame_an_edit_that_has_succeeded(mesh, end_run):
+    mesh.add(spec("old", 1))
+    roll_out(mesh, spec("good", 1), stops=["old"])
+    roll_out(mesh, spec("bad", 2), fails=True)
+    assert "it has handed over to good; run `make up`" in end_run()
+
+
 def test_a_service_stays_stopped_while_another_successor_has_its_port(mesh, end_run):
     mesh.add(spec("old", 1, 2))
     roll_out(mesh, spec("good", 1), stops=["old"])
