@@ -4,8 +4,6 @@ The containers have the images, settings and memory limits of ``stacks/go_coffee
 bridge network.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
 

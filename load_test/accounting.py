@@ -5,8 +5,6 @@ message in RabbitMQ, or it is lost. The database does not link messages to items
 compares their counts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any

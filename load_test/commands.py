@@ -1,7 +1,5 @@
 """Implements the commands ``load``, ``drill`` and ``load-ui``."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Stops phones and updates images under load, and measures which requests and orders are lost."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress

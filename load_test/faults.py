@@ -1,7 +1,5 @@
 """Injects and repairs the faults of `make drill`, a failure test under load."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass

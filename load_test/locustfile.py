@@ -8,8 +8,6 @@ The host is the address of the shop's API. ``--tags menu orders`` leaves out the
 that list grows with every order, so it measures the application, not the cluster.
 """
 
-from __future__ import annotations
-
 import csv
 import time
 import uuid

@@ -1,7 +1,5 @@
 """Writes the report of a load test as one HTML file."""
 
-from __future__ import annotations
-
 import base64
 import os
 import platform

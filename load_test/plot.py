@@ -1,7 +1,5 @@
 """Draws a load test as a chart that also works in black and white."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Reads a load test's CSV record of requests, and computes its statistics."""
 
-from __future__ import annotations
-
 import csv
 import math
 from collections.abc import Iterable, Sequence

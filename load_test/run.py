@@ -1,7 +1,5 @@
 """Runs one load test: starts locust, watches the lab, counts the orders."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys

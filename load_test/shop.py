@@ -1,7 +1,5 @@
 """A client of the demo coffee shop and its RabbitMQ broker, found through the Pulumi outputs."""
 
-from __future__ import annotations
-
 import base64
 import http.client
 import json

@@ -1,7 +1,5 @@
 """Records each phone's metrics and the swarm's events during a load test."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections import Counter

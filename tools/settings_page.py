@@ -3,8 +3,6 @@
 Run ``python -m tools.settings_page`` after a change.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Prepares a command: checks that the user is in a Pulumi project, and installs Pulumi."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Generator, Mapping

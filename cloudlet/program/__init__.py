@@ -1,7 +1,5 @@
 """The Pulumi program, called by ``__main__.py``: it turns a lab config into Pulumi resources."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Plans and creates the certificate and proxy configuration for the setting `cloudlet:names`."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Reads a lab's settings and files into validated arguments, and reports all errors together."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Mapping
 from dataclasses import dataclass, field
 from functools import partial

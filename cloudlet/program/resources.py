@@ -1,7 +1,5 @@
 """Creates the Pulumi resources for a lab's validated settings, in the order of :func:`deploy`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Keeps a hostname on its old service until the new service to which it leads has started."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, NamedTuple
 

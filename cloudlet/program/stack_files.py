@@ -1,7 +1,5 @@
 """Gives the library's loader the stacks of a lab's file, each with its settings."""
 
-from __future__ import annotations
-
 import os
 import posixpath
 from collections.abc import Container, Iterable, Mapping

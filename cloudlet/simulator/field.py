@@ -1,7 +1,5 @@
 """Controls a simulated phone's clock, its wifi adapter, and the wifi networks in its range."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Pulls public images, if their registry is reachable."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

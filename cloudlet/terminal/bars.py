@@ -1,7 +1,5 @@
 """Draws progress counters as bars on stderr. Other output appears above the bars."""
 
-from __future__ import annotations
-
 import sys
 import threading
 import time

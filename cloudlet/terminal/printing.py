@@ -3,8 +3,6 @@
 Rich loads slowly, so only :func:`console` imports it.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

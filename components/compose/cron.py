@@ -1,7 +1,5 @@
 """Evaluates the cron expressions of scheduled jobs, with the rules of Debian's cron."""
 
-from __future__ import annotations
-
 import re
 from datetime import datetime
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Names and labels of objects in a swarm, and which names Swarm allows."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import TYPE_CHECKING

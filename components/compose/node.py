@@ -3,8 +3,6 @@
 Each accessor reports an invalid value and returns a harmless default, so one run finds all errors.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Collects all mistakes in the files of a stack, to print them together."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Interpolates variables into a compose file, and tracks which values messages may show."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from components.base.typed_passwords import is_credential_name

@@ -1,7 +1,5 @@
 """The validated configuration of a lab, with all defaults filled in."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Loads a lab's configuration: parses it, collects all errors, and builds a ``LabConfig``."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Validates the settings that give applications hostnames, and builds those names. Does no I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from contextlib import suppress

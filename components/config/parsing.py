@@ -1,7 +1,5 @@
 """Turns the strings that Pulumi passes to a program into maps, lists and numbers."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Builds a ``LabConfig`` from validated settings: resolves paths, units and derived values."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Warns of settings that are valid, but probably not what the user wants. Does no I/O."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence

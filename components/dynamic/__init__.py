@@ -4,8 +4,6 @@ Every lab's Pulumi state names subclasses and their modules. Never rename the cl
 moves, correct its row in :mod:`components.state.names`.
 """
 
-from __future__ import annotations
-
 import functools
 import sys
 from collections.abc import Callable, Collection, Generator, Iterable, Mapping, Sequence

@@ -4,8 +4,6 @@ A run that changes the lab writes a stamp (who and when) to the managers. It sav
 its Pulumi state before that, so a killed run never makes its own state appear outdated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, replace
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Encodes credentials for private registries in the formats that Docker and builders read."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Mapping

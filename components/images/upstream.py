@@ -1,7 +1,5 @@
 """A client for public and private registries (OCI distribution API), which needs no Docker."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -1,7 +1,5 @@
 """The resource for the swarm itself: it initializes a new swarm, or adopts a running one."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Network

@@ -1,8 +1,6 @@
 """Creates the lab's certificate authority, issues the proxy's certificate, and validates a
 certificate that the user supplies. Does no I/O."""
 
-from __future__ import annotations
-
 import hmac
 import re
 from collections.abc import Sequence

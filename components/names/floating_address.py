@@ -1,7 +1,5 @@
 """A floating IP address that keepalived moves to a healthy manager."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, NotRequired

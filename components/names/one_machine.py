@@ -3,8 +3,6 @@
 Call both public functions before the proxy takes over the ports of services with hostnames.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

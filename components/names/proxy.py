@@ -5,8 +5,6 @@ not restart it. Giving a stack its first hostname does restart it, because the p
 a network for that stack. This module does no I/O.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Installs the proxy's configuration and certificate on one manager, and announces mDNS names."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -5,8 +5,6 @@ validation limits to letters, digits and ``. - _ ~ /``. Free text, such as a tit
 web page, where it is escaped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 

@@ -4,8 +4,6 @@ A change must not lock cloudlet out. So cloudlet logs in by key before and after
 phone rolls the change back automatically if the second login does not arrive.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

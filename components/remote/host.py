@@ -1,7 +1,5 @@
 """The settings with which cloudlet logs in to a phone."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any

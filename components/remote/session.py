@@ -1,7 +1,5 @@
 """Runs commands in an open SSH connection, with a timeout for every step."""
 
-from __future__ import annotations
-
 import shlex
 from dataclasses import dataclass
 

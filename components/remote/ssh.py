@@ -5,8 +5,6 @@ stops responding. All errors are a :class:`PhoneError`, whose message names the 
 Callers import the names of ``errors``, ``host`` and ``session`` from here.
 """
 
-from __future__ import annotations
-
 import errno
 import logging
 import platform

@@ -1,7 +1,5 @@
 """Finds a reachable Swarm manager, and reads and updates nodes and services through it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
 from copy import deepcopy

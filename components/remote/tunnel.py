@@ -1,7 +1,5 @@
 """Forwards a local port to a port on a phone, through SSH."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import threading

@@ -4,8 +4,6 @@ The docker provider cannot import these; components/stacks/README.md explains wh
 this resource replaces that provider: it adopts the existing object, or creates it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 

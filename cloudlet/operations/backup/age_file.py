@@ -4,8 +4,6 @@ The library pyrage can do this only with the whole content in memory. The format
 https://c2sp.org/age; every cryptographic step is a function of the library `cryptography`.
 """
 
-from __future__ import annotations
-
 import base64
 import itertools
 import os

@@ -1,7 +1,5 @@
 """Finds likely misconfigurations in a template, to warn the user before it runs."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 

@@ -4,8 +4,6 @@ Each secret and hostname first becomes a placeholder (a "mark"), which each outp
 its own syntax. So no file contains a secret, and the files stay valid if the lab's domain changes.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Callable, Container, Iterable, Mapping

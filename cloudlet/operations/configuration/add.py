@@ -1,7 +1,5 @@
 """Adds a Docker Compose application to a lab's configuration file."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

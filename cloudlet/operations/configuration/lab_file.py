@@ -3,8 +3,6 @@
 Run as a module, it writes Pulumi.lab.yaml, the example configuration that users copy.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Asks a few questions, then writes a new lab's config file and secrets."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Collects the status of the whole lab, and finds its problems."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Formats the result of `status` as text for people, and as JSON for scripts."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Sequence

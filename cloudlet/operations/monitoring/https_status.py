@@ -1,7 +1,5 @@
 """HTTPS checks for `status`: certificate expiry, and the address behind a hostname."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Reads only the settings that ``adopt`` needs, as a new lab config may still be incomplete."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

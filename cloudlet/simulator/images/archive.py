@@ -3,8 +3,6 @@
 Made without `docker build`, so that the same program gives the same image, byte for byte.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -1,7 +1,5 @@
 """Pulls or builds the simulated lab's images that the local Docker engine lacks."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor

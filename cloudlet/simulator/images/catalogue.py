@@ -1,7 +1,5 @@
 """Lists the public images that the lab has, and the stand-in for each."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from pathlib import Path
 

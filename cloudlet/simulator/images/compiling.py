@@ -1,7 +1,5 @@
 """Compiles the lab's Go modules to static Linux programs, the same bytes on every machine."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import ssl

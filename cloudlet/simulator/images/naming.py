@@ -1,7 +1,5 @@
 """Derives the Docker tag of a public image's locally built replacement from its source files."""
 
-from __future__ import annotations
-
 import hashlib
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Decides which of the simulator's Docker images a lab's stacks need."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

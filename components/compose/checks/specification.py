@@ -4,8 +4,6 @@ This check runs last: the other modules give better messages, but only the schem
 allowed form. It is a data file of this package (see ``schema/README.md``).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache

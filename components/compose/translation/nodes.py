@@ -1,7 +1,5 @@
 """Reads and edits a compose file's YAML nodes, and keeps their locations for error messages."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import cast

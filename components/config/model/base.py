@@ -1,7 +1,5 @@
 """The base class of the pydantic models for a lab's config file, ``Pulumi.<lab>.yaml``."""
 
-from __future__ import annotations
-
 from pydantic import BaseModel, ConfigDict
 from pydantic.alias_generators import to_camel
 

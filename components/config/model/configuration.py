@@ -1,7 +1,5 @@
 """The top-level settings of a lab's config file, ``Pulumi.<lab>.yaml``."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from pydantic import Field

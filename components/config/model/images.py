@@ -1,7 +1,5 @@
 """The settings of the lab's image registry, and the logins for other registries."""
 
-from __future__ import annotations
-
 from pydantic import Field
 
 from components.config import addresses, fields

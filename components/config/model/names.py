@@ -1,7 +1,5 @@
 """The settings of the applications' HTTPS hostnames and their certificate."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from pydantic import BeforeValidator, Field

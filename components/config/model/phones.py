@@ -1,7 +1,5 @@
 """The settings of phones: their addresses, login, wifi, Docker and battery."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal, cast
 
 from pydantic import BeforeValidator, Field, WithJsonSchema

@@ -1,7 +1,5 @@
 """The settings of Swarm stacks, and of the scheduled backups of their volumes."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from pydantic import BeforeValidator, ConfigDict, Field

@@ -1,7 +1,5 @@
 """Reads an image's build date and declared versions from a phone that has it, or its registry."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field

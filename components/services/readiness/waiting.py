@@ -3,8 +3,6 @@
 This module polls Docker. ``verdict.py`` decides when a rollout has succeeded or failed.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress

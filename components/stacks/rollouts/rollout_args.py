@@ -1,7 +1,5 @@
 """The arguments of a rollout, and the inputs that Pulumi stores for them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any

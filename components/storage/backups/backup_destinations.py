@@ -1,7 +1,5 @@
 """Computes the destinations and commands of scheduled volume backups (restic). Does no I/O."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -5,8 +5,6 @@ that the lab has had, gives them to all phones, and changes the password whereve
 config file, Pulumi's state and the phones each have the passwords, and any one of them is enough.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 from typing import NotRequired, TypedDict

@@ -1,7 +1,5 @@
 """Installs scheduled restic backups on a phone, which then backs up its volumes unattended."""
 
-from __future__ import annotations
-
 import functools
 import hashlib
 import hmac

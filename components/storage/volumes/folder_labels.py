@@ -1,7 +1,5 @@
 """Labels the node that has the data of a service's bind mounts, so that the service stays there."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict
 from typing import Any, NotRequired

@@ -1,7 +1,5 @@
 """Scans the phones for all copies of volumes, as input for :func:`decision.decide`."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The Pulumi resource that assigns each volume to a phone, before nodes or services change."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace

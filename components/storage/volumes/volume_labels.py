@@ -1,7 +1,5 @@
 """Labels the node that stores each volume, so that Swarm starts its services only there."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NotRequired
 

@@ -1,7 +1,5 @@
 """Reads the SSH connection settings from the inputs of a Pulumi `remote.Command` resource."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any

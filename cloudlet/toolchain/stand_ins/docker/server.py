@@ -1,7 +1,5 @@
 """Implements Pulumi's provider protocol for Docker networks, secrets, configs and services."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable
 from typing import Any, Final, cast
