@@ -31,7 +31,7 @@ from components.services.stack_order import in_dependency_order
 from components.storage.downgrades import downgrade_inputs
 from components.storage.folders.last_deployment import image_record, storage_of
 from components.storage.gates import Gate
-from components.storage.updates.admission import Decision
+from components.storage.updates.data_check import Decision
 from components.unrecorded.objects import Wanted
 
 from .lost_transforms import watched

@@ -41,7 +41,7 @@ from .folders import folder_gate
 from .folders.folder_gate import FolderGate, pinned_volumes
 from .folders.importer import Manager
 from .in_program import logger, resolved
-from .updates.admission import Admission, Decision
+from .updates.data_check import DataCheck, Decision
 from .updates.swarm_lab import Site
 from .volumes.volume_homes import Volumes
 from .volumes.volume_labels import VolumeLabels
@@ -70,7 +70,7 @@ class Homes:
 
 
 @dataclass(frozen=True, kw_only=True)
-class _Hold:
+class _Block:
     """The Swarm services that a data safety check blocks from starting, and the reasons."""
 
     services: Collection[str] = ()
@@ -106,7 +106,7 @@ class Gates:
         self._specs: dict[str, StackSpec] = {}
         self.folders = FolderGate(self._specs, self._phones)
         self._swarm, self._plan, self._lock, self._homes = swarm, plan, lock, homes
-        self._holds: dict[str, asyncio.Future[_Hold]] = {}
+        self._blocks: dict[str, asyncio.Future[_Block]] = {}
         self._is_real = not pulumi.runtime.is_dry_run() and not pulumi_compat.is_mocked()
         self._updating = run_options.current().updating
         self._first = plan.with_needs(self._updating)
@@ -133,7 +133,7 @@ class Gates:
             return lambda images: dict.fromkeys(images, self._swarm.end)
 
         def gate(images: Mapping[str, pulumi.Input[str]]) -> dict[str, pulumi.Output[Any]]:
-            self._holds[stack] = asyncio.ensure_future(self._decide(stack, images))
+            self._blocks[stack] = asyncio.ensure_future(self._decide(stack, images))
             failure = self._failures[stack] = asyncio.ensure_future(self._fail_if_held(stack))
             # As an Output, so that Pulumi waits for it, and reports its errors.
             pulumi.Output.from_input(self._end_incomplete_trial(stack))
@@ -161,12 +161,12 @@ class Gates:
         waits = self._is_real and self._first and stack not in self._first
         return [pulumi.Output.from_input(after_update())] if waits else []
 
-    async def _decide(self, stack: str, images: Mapping[str, pulumi.Input[str]]) -> _Hold:
+    async def _decide(self, stack: str, images: Mapping[str, pulumi.Input[str]]) -> _Block:
         spec, lock = self._specs[stack], self._lock.own(stack)
         if two_writers := writers.refusals(spec, self._specs.values()):
-            return await self._hold_all(stack, images, two_writers)
+            return await self._block_all(stack, images, two_writers)
         if lock.update:
-            return _Hold(services={*images}, reasons=[unfinished(stack)])
+            return _Block(services={*images}, reasons=[unfinished(stack)])
         doubt = await self._check_volumes(spec)
         starting = {name: image for name, image in images.items() if name not in doubt.services}
         planned = downgrade_inputs.planned(spec, await resolved(starting), lock)
@@ -176,47 +176,47 @@ class Gates:
             ruling = await self.folders.check_releases(spec) or await self.folders.bring(stack)
         if ruling.refusal or ruling.question:
             reasons = [*doubt.reasons, ruling.refusal or "The question follows below."]
-            return await self._hold_all(stack, images, reasons, ruling.question)
+            return await self._block_all(stack, images, reasons, ruling.question)
         if blocked := await self._blocked_in_trial(stack, doubt):
             reason = f"the update of {stack} needs {', '.join(blocked)}, which cannot start now"
-            return await self._hold_all(stack, images, [*doubt.reasons, reason])
+            return await self._block_all(stack, images, [*doubt.reasons, reason])
         if _has_versions(spec) and not doubt.services:
             await self._prepare_start(spec, planned)
         return doubt
 
-    async def _hold_all(
+    async def _block_all(
         self, stack: str, services: Iterable[str], reasons: Sequence[str], question: str = ""
-    ) -> _Hold:
+    ) -> _Block:
         """Blocks a whole stack. An interrupted update must not leave it stopped meanwhile."""
         if _has_versions(self._specs[stack]) and not self._is_refused(stack):
             try:
-                await in_thread((await self._admission).end_unfinished, stack)
+                await in_thread((await self._data_check).end_unfinished, stack)
             except CloudletError as error:
                 reasons = [*reasons, str(error)]
-        return _Hold(services={*services}, reasons=reasons, question=question)
+        return _Block(services={*services}, reasons=reasons, question=question)
 
     def _is_refused(self, stack: str) -> bool:
         return bool(self.decisions.get(stack, Decision()).ruling.refusal)
 
-    async def _blocked_in_trial(self, stack: str, own: _Hold) -> list[str]:
+    async def _blocked_in_trial(self, stack: str, own: _Block) -> list[str]:
         """Returns the blocked services without which the stack's trial could not end."""
         if not (trial := self.decisions.get(stack, Decision()).trial):
             return []
         needed = {*self._plan.with_needs(stack)} - {stack}
-        holds = [await self._holds[name] for name in needed & self._holds.keys()]
-        return sorted(self._held_services([own, *holds]).intersection(trial.awaited))
+        blocks = [await self._blocks[name] for name in needed & self._blocks.keys()]
+        return sorted(self._blocked_services([own, *blocks]).intersection(trial.awaited))
 
     async def _end_incomplete_trial(self, stack: str) -> None:
         """Ends a trial that lacks a rollout because of ``--target`` or ``--exclude``."""
-        hold = await self._holds[stack]
-        if hold.services or not self.decisions.get(stack, Decision()).trial:
+        block = await self._blocks[stack]
+        if block.services or not self.decisions.get(stack, Decision()).trial:
             return
         ids = self.stacks[stack].service_ids.future()
         # A rollout that has failed has ended the trial, and reported why.
         if isinstance((await asyncio.gather(ids, return_exceptions=True))[0], BaseException):
             return
         try:
-            was_open = await in_thread((await self._admission).end_unfinished, stack)
+            was_open = await in_thread((await self._data_check).end_unfinished, stack)
         except CloudletError as error:
             raise pulumi.RunError(str(error)) from None
         if was_open:
@@ -238,12 +238,12 @@ class Gates:
         removed = {name for name in absent | left if name and not run_limit.current().waits(name)}
         if removed and not self._swarm.stacks.may_lack_stacks:
             try:
-                await in_thread((await self._admission).end_removed, removed)
+                await in_thread((await self._data_check).end_removed, removed)
             except PhoneError as error:
                 pulumi.warn(f"the unfinished updates cannot be read: {error}")
 
     async def _check_versions(self, spec: StackSpec, planned: Sequence[PlannedService]) -> Ruling:
-        decision = await in_thread((await self._admission).admit, spec, planned)
+        decision = await in_thread((await self._data_check).check, spec, planned)
         self.decisions[spec.name] = decision
         for warning in decision.ruling.warnings:
             pulumi.warn(warning)
@@ -253,13 +253,13 @@ class Gates:
         handed_over = self.handed_over.get(spec.name)
         known = await handed_over() if handed_over else ()
         try:
-            stopped = await in_thread((await self._admission).prepare_start, spec, planned, known)
+            stopped = await in_thread((await self._data_check).prepare_start, spec, planned, known)
         except PhoneError as error:
             raise pulumi.RunError(str(error)) from None
         for name in stopped:
             pulumi.info(f"{name} stops first, because a new service may use its volume")
 
-    async def _check_volumes(self, spec: StackSpec) -> _Hold:
+    async def _check_volumes(self, spec: StackSpec) -> _Block:
         """Blocks a stack's services that mount volumes, and their dependents, if several phones
         have a copy of one of the stack's volumes and it is unclear which copy is current."""
         homes = await self._homes
@@ -267,15 +267,15 @@ class Gates:
         if not (
             reasons := [doubts[volume] for volume in sorted(pinned_volumes(spec) & doubts.keys())]
         ):
-            return _Hold()
+            return _Block()
         pinned = [
             f"{spec.name}_{key}" for key, service in spec.services.items() if service.pinned_volumes
         ]
-        return _Hold(services=with_dependents(self._specs, self._plan, pinned), reasons=reasons)
+        return _Block(services=with_dependents(self._specs, self._plan, pinned), reasons=reasons)
 
     @cached_property
-    def _admission(self) -> asyncio.Future[Admission]:
-        async def when_homes_are_labelled() -> Admission:
+    def _data_check(self) -> asyncio.Future[DataCheck]:
+        async def when_homes_are_labelled() -> DataCheck:
             hosts, manager, homes = await self._phones()
             # A waiting stack's service is no removed one, even if its file lacks it.
             waiting = run_limit.current().waiting_services
@@ -284,7 +284,7 @@ class Gates:
             host_cache.remember_all(hosts)
             site = Site(hosts=hosts, manager=manager, echo=logger(), show=logger(is_status=True))
             check = DowngradeCheck(hosts, manager, declared, homes, self._registries)
-            return Admission(site, check, run_options.current(), self._first)
+            return DataCheck(site, check, run_options.current(), self._first)
 
         return asyncio.ensure_future(when_homes_are_labelled())
 
@@ -304,13 +304,13 @@ class Gates:
     async def _wait_at_gate(
         self, stack: str, service: str, failure: Awaitable[None]
     ) -> pulumi.Resource:
-        if service in (await self._holds[stack]).services:
+        if service in (await self._blocks[stack]).services:
             await failure
         # Every service depends on this already, so the state's graph does not change.
         return self._swarm.end
 
     async def _fail_if_held(self, stack: str) -> None:
-        if not (await self._holds[stack]).services:
+        if not (await self._blocks[stack]).services:
             return
         # The other stacks wait for those of an update, and so never start if one of these is
         # blocked.
@@ -319,12 +319,12 @@ class Gates:
         if stack not in names:
             names.append(stack)
         while True:
-            holds = [await hold for name, hold in self._holds.items() if name in names]
+            blocks = [await block for name, block in self._blocks.items() if name in names]
             await self._learn_givers(names)
-            await self._wait_for_others(self._held_services(holds), names)
+            await self._wait_for_others(self._blocked_services(blocks), names)
             if is_first or not (further := await self._unblocked_stacks(names)):
-                await self._end_held_trials(self._held_services(holds))
-                raise self._refusal(stack, holds)
+                await self._end_held_trials(self._blocked_services(blocks))
+                raise self._refusal(stack, blocks)
             names += further
 
     async def _end_held_trials(self, held: Collection[str]) -> None:
@@ -334,7 +334,7 @@ class Gates:
             for name in sorted(stacks):
                 if self.decisions.get(name, Decision()).trial:
                     try:
-                        await in_thread((await self._admission).end_unfinished, name)
+                        await in_thread((await self._data_check).end_unfinished, name)
                     except CloudletError as error:
                         pulumi.warn(str(error))
 
@@ -355,9 +355,9 @@ class Gates:
         stack that may itself wait for ``stack``."""
         independent = self._first or self._plan.order
         names = [stack, *(name for name in others if name in independent)]
-        holds = [await hold for name, hold in self._holds.items() if name in names]
-        if any(hold.services for hold in holds):
-            raise self._refusal(stack, holds)
+        blocks = [await block for name, block in self._blocks.items() if name in names]
+        if any(block.services for block in blocks):
+            raise self._refusal(stack, blocks)
 
     async def wait_for_givers(self, stack: str, service: str) -> None:
         """Blocks a service like those of a blocked stack, if a handover would stop a service of
@@ -370,9 +370,9 @@ class Gates:
         if not names.issuperset(self._givers[service]):
             names.update(await self._unblocked_stacks(names))
         await self._learn_givers(names)
-        holds = {name: await self._holds[name] for name in self._sources(service, names)}
-        for name, hold in holds.items():
-            if service in self._held_services([hold]):
+        blocks = {name: await self._blocks[name] for name in self._sources(service, names)}
+        for name, block in blocks.items():
+            if service in self._blocked_services([block]):
                 await self._failures[name]
 
     async def _learn_givers(self, stacks: Collection[str]) -> None:
@@ -383,26 +383,27 @@ class Gates:
         """Returns those of the stacks whose check could block the service."""
         return [
             name
-            for name in self._holds
-            if name in stacks and service in self._held_services([_Hold(services=self._of(name))])
+            for name in self._blocks
+            if name in stacks
+            and service in self._blocked_services([_Block(services=self._of(name))])
         ]
 
     def _of(self, stack: str) -> set[str]:
         return {f"{stack}_{key}" for key in self._specs[stack].services}
 
-    def _held_services(self, holds: Sequence[_Hold]) -> set[str]:
+    def _blocked_services(self, blocks: Sequence[_Block]) -> set[str]:
         """Returns the blocked services, their dependents, and the successors that would stop a
         service in a stack of any of these."""
-        held, further = set[str](), {service for hold in holds for service in hold.services}
+        held, further = set[str](), {service for block in blocks for service in block.services}
         while further:
             held = with_dependents(self._specs, self._plan, held | further)
             stacks = {name for name in self._specs if held & self._of(name)}
             further = {name for name, of in self._givers.items() if stacks.intersection(of)} - held
         return held
 
-    def _refusal(self, stack: str, holds: Sequence[_Hold]) -> pulumi.RunError:
-        held = self._held_services(holds)
-        if questions := [hold.question for hold in holds if hold.question]:
+    def _refusal(self, stack: str, blocks: Sequence[_Block]) -> pulumi.RunError:
+        held = self._blocked_services(blocks)
+        if questions := [block.question for block in blocks if block.question]:
             _write_question("\n".join(questions))
         stacks = [
             name
@@ -411,10 +412,10 @@ class Gates:
         ]
         notes.add(notes.NoteKind.REFUSED, *stacks)
         headline = f"`up` has not deployed {', '.join(stacks)}, because you must decide about data:"
-        reasons = (reason for hold in holds for reason in hold.reasons)
+        reasons = (reason for block in blocks for reason in block.reasons)
         error = pulumi.RunError("\n".join([headline, *dict.fromkeys(reasons)]))
         # A blocked successor's stack may have no check, and so no error to log.
-        if stack == next((name for name in stacks if name in self._holds), stacks[0]):
+        if stack == next((name for name in stacks if name in self._blocks), stacks[0]):
             run_log.failure_in_pulumi("program", error)
         return error
 

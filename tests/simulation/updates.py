@@ -1,4 +1,4 @@
-"""The trial of a new version in `up`, `update`, and its undo. The real ``Attempt`` runs, with the
+"""The trial of a new version in `up`, `update`, and its undo. The real steps run, with the
 real journal and the real code that stops the service and copies the data."""
 
 from dataclasses import replace
@@ -10,7 +10,7 @@ from components.images.versions.update_record import Stage
 from components.remote.ssh import PhoneError
 from components.storage.failover.program.interfaces import FailoverError
 from components.storage.updates import journal, services, steps
-from components.storage.updates.attempt import Attempt
+from components.storage.updates.installation import Installation
 from components.storage.updates.journal import Journal
 from components.storage.updates.swarm_lab import Site, SwarmLab
 
@@ -59,15 +59,15 @@ class Updates:
     # The rollout of components/stacks/rollouts/rollout.py, in its Trial.
 
     def try_out(self, plan, roll_out):
-        attempt = Attempt(plan=plan, site=self.site)
+        installation = Installation(plan=plan, site=self.site)
         try:
-            attempt.begin()
+            installation.begin()
             with self._versions.manager() as manager:
                 made = journal.read_all(manager)[STACK].update
             roll_out()
-            attempt.finish()
+            installation.finish()
         except CloudletError as error:
-            raise PhoneError(f"{error}\n{attempt.roll_back()}") from None
+            raise PhoneError(f"{error}\n{installation.roll_back()}") from None
         self._versions.edit(last=steps.installed(made))
 
     # The commands, as cloudlet/operations/updates begins them.

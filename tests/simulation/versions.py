@@ -1,4 +1,4 @@
-"""The versions in the owner's files, the real admission of `up`, and the rules for both.
+"""The versions in the owner's files, the real data_check of `up`, and the rules for both.
 
 A version is a number, and each of its writes is a migration that no earlier version can read.
 """
@@ -20,7 +20,7 @@ from components.storage.downgrades import image_records
 from components.storage.downgrades.downgrade_check import DowngradeCheck
 from components.storage.downgrades.image_history import ImageOrigin
 from components.storage.downgrades.version_model import Downgrade, PlannedService
-from components.storage.updates.admission import Admission
+from components.storage.updates.data_check import DataCheck
 from components.storage.volumes.scan_model import HomeError
 
 from .disk import SERVICE, STACK, VOLUME
@@ -111,9 +111,9 @@ class Versions:
         return DowngradeCheck(self._owner.hosts, self.manager, [self.files.service], homes)
 
     def _admit(self, volume=VOLUME, forced=""):
-        admission = Admission(self._owner.updates.site, self._check(), run_options.RunOptions())
+        data_check = DataCheck(self._owner.updates.site, self._check(), run_options.RunOptions())
         with patch.dict(os.environ, {run_options.FORCE: forced}) if forced else nullcontext():
-            return admission.admit(_stack(self.files.service, volume), [self._planned(volume)])
+            return data_check.check(_stack(self.files.service, volume), [self._planned(volume)])
 
     def _is_intended_downgrade(self):
         """Whether the files only go back from versions that the owner has written into them."""

@@ -58,8 +58,8 @@ from components.storage.folders.importer import Importer
 from components.storage.folders.mirroring import Mirror
 from components.storage.folders.receipts import Receipts
 from components.storage.gates import with_dependents
-from components.storage.updates import attempt, journal, pulling, services, watching
-from components.storage.updates.admission import Admission, Decision
+from components.storage.updates import installation, journal, pulling, services, watching
+from components.storage.updates.data_check import DataCheck, Decision
 from components.storage.updates.swarm_lab import Site
 from components.storage.updates.trial import taking_part
 from components.storage.volumes import in_swarm
@@ -391,7 +391,7 @@ class ImitatedLab:
             (services, "opened_ports", lambda *_: None),
             (stopping, "await_no_tasks", lambda *_: None),
             (stopping, "await_no_containers", lambda *_: None),
-            (attempt, "Thread", lambda **_: SimpleNamespace(start=lambda: None)),
+            (installation, "Thread", lambda **_: SimpleNamespace(start=lambda: None)),
             (pulling, "_pull_on", self._pull),
             (downgrade_check, "drain", lambda _, service: self.swarm.pop(service)),
             (obstacles, "other_run", lambda _: ""),
@@ -635,10 +635,10 @@ class ImitatedLab:
         order = stack_order.arrange(self.specs)
         first, held = order.with_needs(options.updating), set()
         site = Site(hosts=self.hosts, manager=self._manager, echo=self._say, now=self.now)
-        admission = Admission(site, check, options, first)
-        admission.end_removed(self._in_state - self.specs.keys())
+        data_check = DataCheck(site, check, options, first)
+        data_check.end_removed(self._in_state - self.specs.keys())
         for names in (first, [name for name in order.order if name not in first]):
-            decisions = {name: self._admit(admission, self.specs[name]) for name in names}
+            decisions = {name: self._admit(data_check, self.specs[name]) for name in names}
             refused = (self.specs[name] for name in names if decisions[name] is None)
             held = with_dependents(self.specs, order, downgrade_inputs.declared(refused))
             try:
@@ -669,7 +669,7 @@ class ImitatedLab:
         settled = used - {*self.stored.get("doubts", ())}
         self.labels |= {volume: self.stored["homes"][volume] for volume in settled}
 
-    def _admit(self, admission, spec):
+    def _admit(self, data_check, spec):
         """Returns the decision; ``None`` if the stack is held back."""
         own = self.locks.own(spec.name)
         doubts = self.stored.get("doubts", {})
@@ -680,12 +680,12 @@ class ImitatedLab:
             return None
         planned, decision = downgrade_inputs.planned(spec, self.planned, own), Decision()
         if downgrade_inputs.has_data(spec):
-            decision = admission.admit(spec, planned)
+            decision = data_check.check(spec, planned)
         for line in filter(None, [*decision.ruling.warnings, decision.ruling.refusal]):
             self._say(line)
         if decision.ruling.refusal or not self._import(spec):
             return None
-        admission.prepare_start(spec, planned, self._handed_over())
+        data_check.prepare_start(spec, planned, self._handed_over())
         return decision
 
     def _handed_over(self):

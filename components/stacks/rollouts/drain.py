@@ -24,7 +24,7 @@ from components.services import carriers, stopping
 from components.state.stacks import DockerObject
 from components.unrecorded import sweep
 
-from . import attempts
+from . import spec_numbers
 
 
 class _Outputs(TypedDict):
@@ -41,7 +41,7 @@ class DrainProvider(Provider):
     replaces = ("service_id",)
 
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
-        return CheckResult(attempts.checked_drain(_olds, news), [])
+        return CheckResult(spec_numbers.checked_drain(_olds, news), [])
 
     def create(self, props: _Inputs) -> CreateResult:
         # The managers stay out of the outputs, to keep the Pulumi state small.
@@ -87,7 +87,7 @@ class Drain(Resource, module="cloudlet", name="Drain"):
             CLAIMS: claims.to_input() if claims else None,
             STOPPED: predecessors,
             # A fast hash would let anybody with the state test guesses of a password.
-            attempts.SPEC_HASH: pulumi.Output.secret(spec).apply(_hash),
+            spec_numbers.SPEC_HASH: pulumi.Output.secret(spec).apply(_hash),
             PREVIEW: pulumi.runtime.is_dry_run(),
             **access.to_inputs(),
         }

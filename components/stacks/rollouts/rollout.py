@@ -4,8 +4,6 @@ Pulumi's docker provider only creates the service. That provider lacks some fiel
 deletes a service to change other fields, and restarts all tasks to scale a service.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable
 from contextlib import contextmanager
 from dataclasses import replace
@@ -62,7 +60,14 @@ from components.storage.updates.swarm_lab import Site
 from components.storage.updates.trial import Trial, taking_part
 from components.storage.volumes import anonymous_volumes, renewal
 
-from . import attempts, rollout_changes, rollout_drift, rollout_plan, rollout_restarts, rollout_wait
+from . import (
+    rollout_changes,
+    rollout_drift,
+    rollout_plan,
+    rollout_restarts,
+    rollout_wait,
+    spec_numbers,
+)
 from .drain import Drain
 from .rollout_args import RolloutArgs, inputs_of
 from .rollout_changes import Resume, Running, Send, decide
@@ -98,7 +103,7 @@ class RolloutProvider(Provider):
             )
         new_digest = rollout_changes.new_digest(_olds, news)
         inputs = rollout_restarts.checked(_olds, news)
-        inputs |= attempts.rollout_inputs(_olds, news)
+        inputs |= spec_numbers.rollout_inputs(_olds, news)
         inputs["spec_digest"] = _olds["spec_digest"] if new_digest is None else new_digest
 
         news = with_stand_ins(news)
@@ -139,7 +144,7 @@ class RolloutProvider(Provider):
         if has_spec(_news) and (volumes := renewal.wanted(_news["spec"])):
             echo_once(f"{_news['service']}: renewing {', '.join(volumes)}")
             diff.changes = True
-        if not diff.changes and attempts.is_in_doubt(_news):
+        if not diff.changes and spec_numbers.is_in_doubt(_news):
             diff.changes = rollout_drift.has_other_spec(_olds, _news)
         if diff.replaces:
             rollout_plan.replaced_inputs(_news["service"], recorded_inputs)
@@ -195,7 +200,7 @@ class RolloutProvider(Provider):
                     manager, props, handover, trial, rolls_back=rolls_back
                 )
                 restarts = rollout_changes.changes_default_check(
-                    props, running["Spec"], is_in_doubt=attempts.is_in_doubt(props)
+                    props, running["Spec"], is_in_doubt=spec_numbers.is_in_doubt(props)
                 )
                 if changed or restarts or renewal.wanted(spec):
                     rolls_back &= _send(manager, props, spec, running, handover, restarts=restarts)
@@ -350,7 +355,9 @@ def _deploying(props: RolloutInputs) -> Generator[tuple[Engine, ServiceHandover,
         ):
             if trial:
                 handover.is_in_trial = True
-                trial.attempt.before_old.append(partial(_undo_files, props, trial.attempt.site))
+                trial.installation.before_old.append(
+                    partial(_undo_files, props, trial.installation.site)
+                )
             handover.stop_predecessors()
             yield manager, handover, trial
 
@@ -409,7 +416,7 @@ def _observe(
         can_roll_back=rollout_wait.should_roll_back(manager, props, service, trial),
         has_completed=has_completed,
         was_stopped=handover.was_stopped,
-        is_in_doubt=attempts.is_in_doubt(props),
+        is_in_doubt=spec_numbers.is_in_doubt(props),
         is_renewed=bool(renewal.wanted(props["spec"])),
     )
 

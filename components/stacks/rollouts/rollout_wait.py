@@ -89,7 +89,7 @@ def wait_or_roll_back(
     startup = _startup(
         props, ports.new, rolls_back=has_old_version or trial is not None, was_running=was_running
     )
-    migration_seconds = JOB_TIMEOUT_SECONDS if trial and trial.attempt.plan.is_by_update else 0
+    migration_seconds = JOB_TIMEOUT_SECONDS if trial and trial.installation.plan.is_by_update else 0
     if trial:
         startup = replace(startup, listen_seconds=migration_seconds, check=trial.check)
     try:
@@ -203,7 +203,7 @@ def _old_ports(
     manager: Engine, service: str, handover: ServiceHandover, trial: Trial | None
 ) -> frozenset[ContainerPort] | None:
     """Returns the ports of the service's old task, which may be stopped; ``None`` if unknown."""
-    if trial and (old := trial.attempt.old(service)):
+    if trial and (old := trial.installation.old(service)):
         return updated_services.listened(old)
     return handover.listened or opened_ports(manager, service)
 
@@ -271,7 +271,7 @@ def should_roll_back(
 
 def was_healthy(manager: Engine, running: ServiceObject, trial: Trial | None) -> bool:
     """Returns whether the service was healthy before this `up`, as a rollback requires."""
-    if trial and (old := trial.attempt.old(running["Spec"]["Name"])):
+    if trial and (old := trial.installation.old(running["Spec"]["Name"])):
         return old.is_serving
     if not replicas_of(running) or EARLY_LABEL in (running["Spec"].get("Labels") or ()):
         return False

@@ -22,7 +22,7 @@ from .image_history import is_same_image
 from .version_messages import describe_held_service
 from .version_model import Downgrade, PlannedService
 
-_ENDED_BY_ADMISSION = (Hold.NEWER_DATA, Hold.RENEWAL)
+_ENDED_BY_DATA_CHECK = (Hold.NEWER_DATA, Hold.RENEWAL)
 
 
 def before_labels(
@@ -70,7 +70,7 @@ def admitted(planned: Iterable[PlannedService], specs: Collection[ServiceSpec]) 
     images = {
         spec["Name"]: spec["TaskTemplate"]["ContainerSpec"]["Image"]
         for spec in specs
-        if any(reason in _ENDED_BY_ADMISSION for reason in holds.of(spec))
+        if any(reason in _ENDED_BY_DATA_CHECK for reason in holds.of(spec))
     }
     held = (service for service in planned if service.service in images)
     return [
@@ -82,7 +82,7 @@ def release(manager: Engine, service: str) -> None:
     """Starts an :func:`admitted` service, unless a different command holds it, too."""
 
     def change(spec: ServiceSpec) -> None:
-        for reason in _ENDED_BY_ADMISSION:
+        for reason in _ENDED_BY_DATA_CHECK:
             holds.end(spec, reason)
 
     task_history.clear_before_start(manager, inspect_service(manager, service)["Spec"])

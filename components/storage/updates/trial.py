@@ -18,7 +18,7 @@ from components.remote.ssh import PhoneError
 from components.run import shared
 from components.services.activity import Work, idle_seconds
 
-from .attempt import Attempt
+from .installation import Installation
 from .plan import TrialPlan
 from .swarm_lab import Site
 
@@ -41,10 +41,10 @@ class _GivenUpError(PhoneError):
 
 
 class Trial:
-    """The rollouts that take part in an ``attempt``."""
+    """The rollouts that take part in an ``installation``."""
 
-    def __init__(self, attempt: Attempt, trials: _Trials) -> None:
-        self.attempt, self._trials = attempt, trials
+    def __init__(self, installation: Installation, trials: _Trials) -> None:
+        self.installation, self._trials = installation, trials
         self.is_open = False
         """Whether the stack may be stopped."""
         self._beginning, self._has_begun = Lock(), False
@@ -57,7 +57,7 @@ class Trial:
     def check(self) -> None:
         """Raises PhoneError if the trial has failed, so that a rollout stops waiting."""
         if self._has_failed:
-            raise _GivenUpError(f"the update of {self.attempt.plan.stack} has failed")
+            raise _GivenUpError(f"the update of {self.installation.plan.stack} has failed")
 
     def join(self, service: str) -> bool:
         """Returns false if the trial has already succeeded. Otherwise, call :meth:`rollout`."""
@@ -82,7 +82,7 @@ class Trial:
         except CloudletError as error:
             raise PhoneError(f"{error}\n{self._fail(service)}") from None
         except Exception:
-            self.attempt.site.echo(self._fail(service))
+            self.installation.site.echo(self._fail(service))
             raise
 
     def await_end(self) -> None:
@@ -96,7 +96,7 @@ class Trial:
                 gives_up = idle.expired
                 self._is_ending |= gives_up
             if gives_up:
-                self.attempt.site.echo(f"{self._interrupted()}\n{self._fail('')}")
+                self.installation.site.echo(f"{self._interrupted()}\n{self._fail('')}")
 
     def _begin(self) -> None:
         with self._beginning:
@@ -105,9 +105,9 @@ class Trial:
                 return
             self._has_begun = True
             try:
-                self.attempt.pull()
+                self.installation.pull()
                 self._trials.open(self)
-                self.attempt.begin()
+                self.installation.begin()
             except Exception:
                 self._has_failed = True
                 raise
@@ -117,15 +117,15 @@ class Trial:
             self.check()
             self._passed.add(service)
             is_alone = self._active == {service}
-            is_last = is_alone and self._passed.issuperset(self.attempt.plan.awaited)
-            is_left = is_alone and not is_last and not _is_running(self.attempt.plan.program)
+            is_last = is_alone and self._passed.issuperset(self.installation.plan.awaited)
+            is_left = is_alone and not is_last and not _is_running(self.installation.plan.program)
             if not (is_last or is_left):
                 self._active.remove(service)
                 return
             self._is_ending = True
         if is_left:
             raise _GivenUpError(f"{self._interrupted()}\n{self._fail(service)}")
-        self.attempt.finish()
+        self.installation.finish()
         self._end()
 
     def _fail(self, service: str) -> str:
@@ -138,7 +138,7 @@ class Trial:
             is_last = not self._active
         if is_last:
             try:
-                self._outcome = self.attempt.roll_back()
+                self._outcome = self.installation.roll_back()
             finally:
                 self._end()
         self._ended.wait()
@@ -149,8 +149,10 @@ class Trial:
         self._ended.set()
 
     def _interrupted(self) -> str:
-        waiting = ", ".join(sorted({*self.attempt.plan.awaited} - self._passed))
-        return f"the update of {self.attempt.plan.stack} cannot end, as this run lacks {waiting}"
+        waiting = ", ".join(sorted({*self.installation.plan.awaited} - self._passed))
+        return (
+            f"the update of {self.installation.plan.stack} cannot end, as this run lacks {waiting}"
+        )
 
 
 class _Trials:
@@ -162,14 +164,16 @@ class _Trials:
         # The volumes of each rollout that is under way outside of a trial.
         self._used: list[Collection[str]] = []
 
-    def of(self, swarm_id: str, attempt: Attempt) -> Trial:
+    def of(self, swarm_id: str, installation: Installation) -> Trial:
         with self._mutex:
-            return self._trials.setdefault((swarm_id, attempt.plan.stack), Trial(attempt, self))
+            return self._trials.setdefault(
+                (swarm_id, installation.plan.stack), Trial(installation, self)
+            )
 
     def open(self, trial: Trial) -> None:
         """Lets a trial stop its stack, once no other trial or rollout uses its volumes."""
         dynamic.before_failure(self.await_all)
-        volumes = {*trial.attempt.plan.volumes}
+        volumes = {*trial.installation.plan.volumes}
         while True:
             with self._mutex:
                 rivals = self._open_on(volumes)
@@ -205,7 +209,7 @@ class _Trials:
         return [trial for trial in list(self._trials.values()) if trial.is_open]
 
     def _open_on(self, volumes: Collection[str]) -> list[Trial]:
-        return [trial for trial in self._open() if {*trial.attempt.plan.volumes} & {*volumes}]
+        return [trial for trial in self._open() if {*trial.installation.plan.volumes} & {*volumes}]
 
 
 @contextmanager
@@ -221,8 +225,8 @@ def taking_part(
     trials = shared(_Trials)
     if "plan" in props:
         logins: Mapping[str, str] = props.get("logins", {})
-        attempt = Attempt(plan=TrialPlan.parse(props["plan"]), site=site(), logins=logins)
-        trial = trials.of(swarm_id, attempt)
+        installation = Installation(plan=TrialPlan.parse(props["plan"]), site=site(), logins=logins)
+        trial = trials.of(swarm_id, installation)
         if trial.join(service):
             with trial.rollout(service):
                 yield trial

@@ -21,7 +21,7 @@ from components.storage.downgrades.downgrade_check import DowngradeCheck, Ruling
 from components.storage.folders import releases
 from components.storage.folders.importer import Importer
 from components.storage.swarm_storage import StorageArgs
-from components.storage.updates.admission import Admission, Decision
+from components.storage.updates.data_check import DataCheck, Decision
 from components.swarm import Member, Swarm, SwarmArgs
 from tests.support.phone_samples import SETTINGS, phone_args
 from tests.support.recorder import ANSWERS, Recorder, run
@@ -64,7 +64,7 @@ def seen(monkeypatch):
         found.names.append(args.name)
         return register(recorder, args)
 
-    def admit(_self, spec, planned):
+    def check(_self, spec, planned):
         found.starting[spec.name] = [it.service for it in planned if it.image]
         return Decision(ruling=found.rulings.get(spec.name, Ruling()))
 
@@ -73,7 +73,7 @@ def seen(monkeypatch):
         return []
 
     monkeypatch.setattr(Recorder, "new_resource", new_resource)
-    monkeypatch.setattr(Admission, "admit", admit)
+    monkeypatch.setattr(DataCheck, "check", check)
     monkeypatch.setattr(DowngradeCheck, "prepare_start", prepare_start)
     return found
 
@@ -151,8 +151,8 @@ def test_the_trial_of_a_stack_that_needs_a_blocked_successor_is_ended(real, monk
         "c": Decision(trial=SimpleNamespace(awaited=["c_db"])),
     }
     ended = []
-    monkeypatch.setattr(Admission, "admit", lambda _, spec, __: decisions[spec.name])
-    monkeypatch.setattr(Admission, "end_unfinished", lambda _, stack: ended.append(stack))
+    monkeypatch.setattr(DataCheck, "check", lambda _, spec, __: decisions[spec.name])
+    monkeypatch.setattr(DataCheck, "end_unfinished", lambda _, stack: ended.append(stack))
     needs_b = "services: {db: {image: 'db:1', volumes: ['/srv/c:/data'], depends_on: [b_web]}}"
     with pytest.raises(pulumi.RunError, match="not deployed a, b, c,"):
         run(partial(program, c=needs_b))

@@ -3,7 +3,7 @@
 import pytest
 
 from components.storage.updates import decision, interrupted, services
-from components.storage.updates.admission import Admission
+from components.storage.updates.data_check import DataCheck
 from components.storage.updates.decision import Cancel, Continue, Keep, RollBack
 from tests.support.interrupted_lives import live
 
@@ -31,7 +31,7 @@ MISTAKES = {
     "cancels after a migration": instead(Keep, Cancel),
     "forgets the users of a continued trial": instead(Continue, lambda it: Continue(it, False)),
     "starts services that lack their new image": (services, "postpone", lambda *_: []),
-    "leaves the journal of a removed stack": (Admission, "end_removed", lambda *_: None),
+    "leaves the journal of a removed stack": (DataCheck, "end_removed", lambda *_: None),
 }
 
 

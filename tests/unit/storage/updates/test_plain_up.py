@@ -1,4 +1,4 @@
-"""A plain `up` keeps a stack's data safe: the real admission and trial, in an imitated lab."""
+"""A plain `up` keeps a stack's data safe: the real data check and trial, in an imitated lab."""
 
 import copy
 import io

@@ -21,12 +21,12 @@ PATIENCE = 10
 
 
 class Run:
-    """``done`` has the steps of all attempts and rollouts. The step ``failing`` raises."""
+    """``done`` has the steps of all installations and rollouts. The step ``failing`` raises."""
 
     def __init__(self, pool):
         self.pool, self.done, self.said, self.failing = pool, [], [], ""
 
-    def attempt(self, plan, **_):
+    def installation(self, plan, **_):
         def step(name):
             def do():
                 self.done.append(f"{name} {plan.stack}")
@@ -60,7 +60,7 @@ class Run:
 def run(monkeypatch):
     with ThreadPoolExecutor() as pool:
         made = Run(pool)
-        monkeypatch.setattr(trial, "Attempt", made.attempt)
+        monkeypatch.setattr(trial, "Installation", made.installation)
         yield made
 
 

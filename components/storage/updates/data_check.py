@@ -46,13 +46,17 @@ class Decision:
     hosts: Collection[Host] = ()
 
 
-class Admission:
+class DataCheck:
     """The decisions of one run. ``needed`` has the stacks that the target of `update` needs."""
 
     def __init__(
-        self, site: Site, check: DowngradeCheck, options: RunOptions, needed: Collection[str] = ()
+        self,
+        site: Site,
+        versions: DowngradeCheck,
+        options: RunOptions,
+        needed: Collection[str] = (),
     ) -> None:
-        self._site, self._check, self._options, self._needed = site, check, options, needed
+        self._site, self._versions, self._options, self._needed = site, versions, options, needed
         self._interrupted: dict[str, journal.Journal] | None = None
         self._last_began = options.update_began
         self._tried_volumes: set[str] = set()
@@ -61,19 +65,19 @@ class Admission:
         # Two stacks may share a volume, and therefore its image record.
         self._mutex = Lock()
 
-    def admit(self, spec: StackSpec, planned: Sequence[PlannedService]) -> Decision:
+    def check(self, spec: StackSpec, planned: Sequence[PlannedService]) -> Decision:
         """Checks the stack's ``planned`` services. Unless a trial must back the data up first, it
         records on the phones which images use each volume."""
         with self._mutex:
             # An earlier stack's trial may have written their image records since.
             if self._tried_volumes.intersection(downgrade_inputs.pinned_data(spec)):
-                self._check.forget()
+                self._versions.forget()
             # The images of a stopped stack meet the data, and get their trial, when it starts.
             starts = not all(service.stopped for service in spec.services.values())
             given = Consent.of(spec, run_options.forced())
             try:
                 resumed = self._settle_interrupted(spec, planned if starts else ())
-                verdict = self._check.verdict(planned)
+                verdict = self._versions.verdict(planned)
                 if self._is_undoing(spec.name):
                     verdict = _without(verdict, Downgrade, Displaced)
                 elif not starts:
@@ -91,7 +95,7 @@ class Admission:
             if trial and not trial.keeps_data:
                 self._watched.add(spec.name)
             starts_now = starts and not (ruling.refusal or trial)
-            warnings = self._check.record(spec.name, verdict, planned if starts_now else None)
+            warnings = self._versions.record(spec.name, verdict, planned if starts_now else None)
             return Decision(
                 ruling=replace(ruling, warnings=[*ruling.warnings, *warnings]),
                 trial=trial,
@@ -104,7 +108,7 @@ class Admission:
     ) -> list[str]:
         """See :meth:`DowngradeCheck.prepare_start`."""
         with self._mutex:
-            return self._check.prepare_start(spec, planned, handed_over)
+            return self._versions.prepare_start(spec, planned, handed_over)
 
     def end_unfinished(self, stack: str) -> bool:
         """Ends the stack's unfinished update, for which this run has no rollouts. Returns whether
@@ -123,7 +127,7 @@ class Admission:
 
     def _journals(self) -> Mapping[str, journal.Journal]:
         """Returns the journals that earlier runs have left. Raises PhoneError."""
-        if self._interrupted is None and self._check.view.managers:
+        if self._interrupted is None and self._versions.view.managers:
             with self._site.manager() as manager:
                 self._interrupted = journal.read_all(manager)
         return self._interrupted or {}
@@ -150,10 +154,10 @@ class Admission:
                 self._site, stack, planned, is_watched=stack in self._watched
             )
         except UpdateError:
-            self._check.forget()
+            self._versions.forget()
             raise
         if action:
-            self._check.forget()
+            self._versions.forget()
         if self._interrupted:
             self._interrupted.pop(stack, None)
         return action
@@ -219,7 +223,7 @@ class Admission:
     def _unnamed_data(self, stack: str, planned: Sequence[PlannedService], given: Consent) -> str:
         """Returns the refusal if a new image would start on data that its rollout moves into a new
         volume. That volume is still empty, so it has no backup."""
-        deployed = {service.service: service for service in self._check.view.deployed}
+        deployed = {service.service: service for service in self._versions.view.deployed}
         phrases = {
             service.service: consent.without_backup(service.image)
             for service in self._changing(planned)
@@ -264,7 +268,7 @@ class Admission:
             began=began,
             volumes=volumes,
             planned=planned,
-            declared=[*self._check.declared],
+            declared=[*self._versions.declared],
             changing=changing,
             awaited=plan.with_dependents(spec, changing),
             needs=plan.needs_of(spec),
@@ -276,7 +280,7 @@ class Admission:
 
     def _changing(self, planned: Sequence[PlannedService]) -> list[PlannedService]:
         """Returns the services whose image does not run on their volumes yet."""
-        deployed = {service.service: service for service in self._check.view.deployed}
+        deployed = {service.service: service for service in self._versions.view.deployed}
 
         def has_run(service: PlannedService) -> bool:
             present = deployed.get(service.service)
@@ -291,7 +295,7 @@ class Admission:
         declared = downgrade_inputs.declared([spec])
         return [
             service["Name"]
-            for service in self._check.view.specs
+            for service in self._versions.view.specs
             if service["Name"] in declared
             if {ROLLED_BACK_LABEL, Hold.UPDATE} & {*(service.get("Labels") or ())}
         ]

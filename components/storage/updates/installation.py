@@ -23,8 +23,8 @@ from .swarm_lab import Site, SwarmLab, describe, not_rolled_back
 
 
 @dataclass(kw_only=True)
-class Attempt:
-    """One run's attempt to install a stack's new images. ``logins`` has, by service, the header
+class Installation:
+    """One run's work to install a stack's new images. ``logins`` has, by service, the header
     ``X-Registry-Auth``. ``before_old`` is that of the ``SwarmLab``. A step raises CloudletError."""
 
     plan: TrialPlan
