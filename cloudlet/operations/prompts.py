@@ -50,7 +50,7 @@ def _yes_or_no(answer: str) -> bool:
 
 def passphrase(purpose: str, *, twice: bool = False) -> str:
     """Returns the backup's passphrase, from the environment or a hidden prompt."""
-    return secret(PASSPHRASE, f"a passphrase {purpose}", twice=twice)
+    return secret(PASSPHRASE, f"{'a' if twice else 'the'} passphrase {purpose}", twice=twice)
 
 
 def secret(variable: str, what: str, *, twice: bool = False) -> str:

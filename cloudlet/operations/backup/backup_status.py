@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.plural import count_of
 from cloudlet.operations.problems import Problem
 from cloudlet.terminal.tables import table
 from components.base.durations import format_duration
@@ -373,8 +374,9 @@ def _test(lab: DeployedLab, one: LastCopy, *, have_all_answered: bool) -> Iterat
     result, _, unreadable = printed.strip().partition("\n")
     files, kilobytes, made, _ = result.split()
     yield (
-        f"{one.volume}: the backup from {age(made, datetime.now(UTC))} ago is complete: {files} "
-        f"files, {format_size(int(kilobytes) * 1024)}, unpacked on {one.phone} and deleted again"
+        f"{one.volume}: the backup from {age(made, datetime.now(UTC))} ago is complete: "
+        f"{count_of(int(files), 'file')}, {format_size(int(kilobytes) * 1024)}, "
+        f"unpacked on {one.phone} and deleted again"
     )
     if unreadable:
         yield f"warning: {one.volume}: not tested on {unreadable}"

@@ -98,4 +98,4 @@ def _restart(name: str, draft: Draft, *, is_awaited: bool) -> None:
     elif is_awaited and (node is None or node.value in ("always", "unless-stopped")):
         put(service, path, mapping(draft.places[name], condition="on-failure"))
     elif name in draft.without_restart:
-        draft.note('services that restart when they end, unless you write restart: "no"', name)
+        draft.note('services that are kept running; for one-time work, write restart: "no"', name)

@@ -196,7 +196,7 @@ def test_a_passphrase_comes_from_the_environment_or_a_terminal_only(
     monkeypatch.setattr(prompts.getpass, "getpass", lambda _: next(typed))
     assert prompts.passphrase("for the backup", twice=True) == "one"
     assert prompts.passphrase("for the backup", twice=True) == "two", "asked again"
-    with pytest.raises(OperationError, match="you typed nothing for a passphrase of the backup"):
+    with pytest.raises(OperationError, match="you typed nothing for the passphrase of the backup"):
         prompts.passphrase("of the backup")
 
 
