@@ -10,6 +10,7 @@ from components.base.errors import CloudletError
 from components.images.versions.update_record import Stage, Update
 from components.project.hints import hint
 from components.project.own_program import is_in_code
+from components.storage.downgrades.image_history import is_same_image
 from components.storage.updates import data, steps
 from components.storage.updates.steps import Rollback
 from components.storage.updates.swarm_lab import SwarmLab, describe
@@ -31,7 +32,10 @@ def undo(app: RunningLab, *, yes: bool) -> None:
         raise OperationError(f"{app.stack} has no update to undo; {_restore_advice(app.stack)}")
     _check_old_version(app.stack, last)
     last = replace(rollback.with_present_names(app, last), is_undo=True)
-    if last.stage in (Stage.TRYING, Stage.DONE):
+    if last.stage is Stage.DONE and _is_rolled_back(app, last):
+        app.echo(f"the last update of {app.stack} has been rolled back already")
+        last = replace(last, volumes=())
+    elif last.stage in (Stage.TRYING, Stage.DONE):
         rollback.check_volumes(app, last)
         _check_backups(app, last)
         rollback.check_users(app, last)
@@ -153,6 +157,18 @@ def _check_old_version(stack: str, update: Update) -> None:
             f"nothing was done. Take that edit back, and run `{hint('up')}`. Then "
             f"`{hint('restore', volumes=copies)}` brings back the data from before it"
         )
+
+
+def _is_rolled_back(app: RunningStack, update: Update) -> bool:
+    """Returns whether the `up` of an interrupted `update` has put the old version and its backups
+    back, which the lock file does not know."""
+    running = app.services()
+    if not update.volumes or not all(
+        name in running and is_same_image(running[name].image, old.reference())
+        for name, old in update.old.items()
+    ):
+        return False
+    return steps.sources(update, data.locate(app.lab.hosts, app.manager, update.volumes)) is None
 
 
 def _check_backups(app: RunningStack, update: Update) -> None:

@@ -417,6 +417,19 @@ def test_an_interrupted_update_ends_before_a_renamed_stack_gets_its_volume(lab, 
     assert lab.copies[-1] == ("before-update", schema, {"old"})
 
 
+def test_an_undo_after_an_interrupted_update_that_was_rolled_back_only_pins_the_old_version(lab):
+    def has_ended():
+        return bool(lab.starts) and lab.stage("x") is None
+
+    lab.breaks(1)
+    lab.write(1)
+    assert lab.kill(lambda: lab.command(update.update), has_ended)
+    lab.data("x_data").rows.add("new")
+    lab.command(undo.undo)
+    assert "has been rolled back already" in lab.text
+    assert (lab.up(), lab.state, lab.problems) == (0, (0, 0, {"old", "new"}), [])
+
+
 def test_a_completed_service_does_not_keep_a_rollback_from_ending(lab):
     def deploy(release):
         lab.write(release)
