@@ -152,6 +152,10 @@ def _check_lab(target: str, make: MakeCall) -> None:
         _refuse_empty_choice_of_data(make, "FILE", "VOLUMES", "AT", "PHONE")
     if target == "cp":
         _refuse_empty_choice_of_data(make, "AT")
+    if target == "backup-test" and "FILE" in make.typed:
+        raise UsageError(
+            "`make backup-test` tests the scheduled backups, and no FILE; leave it out"
+        )
     if target == "clean":
         _refuse_lab_for_clean(make)
     if target in ("remove", "stop", "start", "logs", "restart"):

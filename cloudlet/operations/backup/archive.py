@@ -164,6 +164,8 @@ def reserve_file(file: Path) -> Generator[None]:
 
 def refuse_existing(file: Path) -> None:
     """Raises OperationError if ``file`` exists."""
+    if file.is_dir():
+        raise OperationError(f"FILE: {file} is a folder; name a new file, such as {file}/lab.age")
     if os.path.lexists(file):
         raise _exists_already(file)
 

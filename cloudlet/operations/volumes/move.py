@@ -7,6 +7,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.failover.switchover import move_home
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
+from components.compose.identifiers import PHONE_LABEL
 from components.compose.spelling import nearest
 from components.images.architecture import word_size
 from components.placement.groups import VolumeGroup
@@ -93,9 +94,15 @@ def check_target(group: VolumeGroup, phone: str, scan: VolumeScan) -> None:
     if phone in scan.silent:
         raise OperationError(f"{scan.why_silent(phone)}. If it is new, run `{hint('up')}`")
     if unmet := group.unmet_constraint(node):
+        added = (
+            ". With routing: host, a published port adds that constraint; use a hostname instead"
+            if PHONE_LABEL in unmet
+            else ""
+        )
         raise OperationError(
-            f"{unmet}, so it cannot run on {phone}. First change the constraint, or the phone's "
-            f"labels or role in {lab_source()}; then move again"
+            f"{unmet}, so it cannot run on {phone}. First change the constraint, or change the "
+            f"phone's labels or role in {lab_source()} and run `{hint('up')}`; "
+            f"then move again{added}"
         )
     if node.availability != "active":
         raise OperationError(

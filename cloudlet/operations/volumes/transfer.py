@@ -107,12 +107,18 @@ class Move:
         except NoRoomError, ServiceFailedError:
             raise
         except CloudletError as error:
-            raise OperationError(
-                f"{error}\nNo data is lost, but {self.group.users} may be stopped. Run the same "
-                f"command again to move, or `{hint('up')}` to start where the data is complete"
-            ) from None
+            raise OperationError(f"{error}\n{self._next_steps()}") from None
+        except KeyboardInterrupt:
+            self.echo(self._next_steps())
+            raise
         if self.group.failover:
             self.echo(f"Now run `{hint('up')}`, which protects {stack} again")
+
+    def _next_steps(self) -> str:
+        return (
+            f"No data is lost, but {self.group.users} may be stopped. Run the same command again "
+            f"to move, or `{hint('up')}` to start where the data is complete"
+        )
 
     def _is_free(self, volume: str) -> bool:
         """Returns whether the target can take the volume's files while the services run. A failover

@@ -248,6 +248,7 @@ def test_a_restore_of_one_volume_never_becomes_that_of_the_whole_lab(tmp_path: P
         ("update APP=notes undo", "write UNDO=1"),
         ("ps web", "write SERVICE=web"),
         ("backup-test lab.age", "tests the scheduled backups of all volumes"),
+        ("backup-test FILE=lab.age", "tests the scheduled backups, and no FILE"),
         ("cp FROM=a b TO=music:/", "write one file or folder after FROM="),
         ("secret SET=TOKEN hunter2", "stays in your shell's history"),
         ("failover APP=notes PHONE=p", "write `make move VOLUME=... PHONE=p`"),
