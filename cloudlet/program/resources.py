@@ -161,7 +161,7 @@ def stacks(
             ),
             pulumi.ResourceOptions(
                 depends_on=[
-                    gates.after_removals(swarm.takes_objects),
+                    swarm.takes_objects,
                     *waits.get(name, ()),
                     *gates.turn_of(name),
                 ]

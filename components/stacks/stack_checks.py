@@ -43,7 +43,7 @@ def _fixed_names(scope: StackScope) -> list[FixedNames]:
 
 
 def _compatibility(scope: StackScope, images: Images) -> Compatibility:
-    spec = scope.spec
+    spec, after = scope.spec, scope.swarm.storage.gates.after_removals(scope.after)
     return Compatibility(
         f"{scope.name}-compatibility",
         stack=spec.name,
@@ -68,7 +68,7 @@ def _compatibility(scope: StackScope, images: Images) -> Compatibility:
             WATCH: scope.succession.watch(),
         },
         nodes=scope.swarm.nodes,
-        opts=pulumi.ResourceOptions(parent=scope.parent, depends_on=[scope.after]),
+        opts=pulumi.ResourceOptions(parent=scope.parent, depends_on=[after]),
     )
 
 

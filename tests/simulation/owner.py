@@ -56,6 +56,9 @@ class State:
     def read_state(self):
         return {"deployment": {"resources": [*self.resources.values()]}}
 
+    def refuse_running(self):
+        """The owner runs one command at a time."""
+
     def replace_state(self, state):
         resources = state["deployment"]["resources"]
         self.resources = {it["type"].removeprefix(DYNAMIC): it for it in resources}

@@ -1,4 +1,4 @@
-"""The versions in the owner's files, the real data_check of `up`, and the rules for both.
+"""The versions in the owner's files, the real data check of `up`, and the rules for both.
 
 A version is a number, and each of its writes is a migration that no earlier version can read.
 """

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 from unittest.mock import patch
 
 from cloudlet.operations.backup import archive
+from cloudlet.operations.lifecycle import take_over
 from cloudlet.operations.volumes import homes, volume_files
 from components.base import polling
 from components.project import hints
@@ -79,6 +80,7 @@ class Wiring:
             (polling.clock, "sleep", self._method("sleep")),
             (on_phones, "run", self._method("run")),
             (image_records, "run_script", self._method("run_script")),
+            (take_over, "refuse_old", lambda _: None),
             (parallel, "Thread", _same_thread),
             # The "file" of a backup is its volume's files.
             (archive, "contents", lambda file, _, wanted: [(it, [[file.copy()]]) for it in wanted]),

@@ -63,7 +63,7 @@ class App(ComposeApp):
         words = dict(
             it.split("=") for it in shlex.split(re.search(f"`make {command} (.*?)`", text)[1])
         )
-        lab = SimpleNamespace(stack=SimpleNamespace(name="lab"))
+        lab = SimpleNamespace(stack=SimpleNamespace(name="lab"), swarm_id="")
         (self.folder.parent / "Pulumi.yaml").touch()
         with contextlib.chdir(self.folder.parent):
             if command == "cp":

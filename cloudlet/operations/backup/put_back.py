@@ -34,7 +34,7 @@ def put_back(
         lab_homes.scan, lab_homes.hosts, {name.partition(MOVED)[0] for name in names}
     )
     chosen = choose(names, phone, scan)
-    open_updates.refuse_their_backups(lab, [copy.name for copy in chosen.values()])
+    open_updates.refuse_their_copies(lab, [copy.name for copy in chosen.values()])
     moves, at_home = volume_restore.plan_moves(lab, chosen, echo)
     targets = {volume: move.target for move in moves for volume in move.group.volumes}
     targets |= {volume: _serving_phone(chosen[volume], lab_homes) for volume in at_home}

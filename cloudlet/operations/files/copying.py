@@ -53,7 +53,7 @@ def copy_files(
         location = place.find(lab, request, phone)
     # Without a manager, `cp` works all the same.
     if request.is_upload and location.user is not None:
-        open_updates.end(lab, [request.volume], echo)
+        open_updates.end(lab, [request.volume], echo, insists=False)
 
     def replace_volume(size: int, stage: Callable[[], None]) -> None:
         stack = on_phones.stack_of(location.host, request.volume)

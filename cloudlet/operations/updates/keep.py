@@ -64,6 +64,7 @@ def _close(app: RunningLab, lab: SwarmLab) -> None:
     with app.manager() as manager:
         others = {*services.held(manager, lab.journal)} - app.services().keys()
         services.start(manager, lab.journal, others)
+        services.postpone(manager, lab.journal)
     lab.close()
 
 

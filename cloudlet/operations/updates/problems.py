@@ -10,6 +10,7 @@ from components.config.lab import LabConfig
 from components.images.versions import lock_file
 from components.images.versions.image_lock import LockError
 from components.images.versions.lock_file import LockFile, StackLock
+from components.images.versions.update_record import Stage
 from components.names import proxy
 from components.project.hints import hint
 from components.remote.swarm_objects import ServiceObject
@@ -28,7 +29,9 @@ def unfinished(
         message = f"the update of {stack} has not ended; `{hint('up')}` ends it"
         if stack in in_lock:
             message = lock_file.unfinished(stack)
-        elif isinstance(decide(journals[stack], swarm), Keep):
+        elif journals[stack].update.stage is Stage.TRYING and isinstance(
+            decide(journals[stack], swarm), Keep
+        ):
             message += ", and keeps what users have written since"
         yield Problem(kind="update-unfinished", subject=stack, message=message)
 

@@ -11,6 +11,7 @@ from components.images.versions.update_record import Stage, Update
 from components.project.hints import hint
 from components.project.own_program import is_in_code
 from components.storage.downgrades.image_history import is_same_image
+from components.storage.downgrades.version_model import Downgrade
 from components.storage.updates import data, steps
 from components.storage.updates.steps import Rollback
 from components.storage.updates.swarm_lab import SwarmLab, describe
@@ -65,6 +66,8 @@ def undo_in_program(app: RunningStack, *, yes: bool) -> None:
     ended = _roll_back(lab or journals.for_undo(app, last), last)
     if ended.fault or not ended.is_done:
         raise OperationError(describe(app.stack, ended))
+    for name in (name for name, service in app.services().items() if service.is_stopped):
+        app.echo(f"{name} stays stopped until `{hint('up')}` deploys it")
     app.echo(
         f"{describe(app.stack, ended)}. Write that into the Stack's files, or the next "
         f"`{hint('up')}` installs the new version again"
@@ -159,14 +162,16 @@ def _check_old_version(stack: str, update: Update) -> None:
         )
 
 
-def _is_rolled_back(app: RunningStack, update: Update) -> bool:
+def _is_rolled_back(app: RunningLab, update: Update) -> bool:
     """Returns whether the `up` of an interrupted `update` has put the old version and its backups
     back, which the lock file does not know."""
-    running = app.services()
-    if not update.volumes or not all(
-        name in running and is_same_image(running[name].image, old.reference())
-        for name, old in update.old.items()
-    ):
+    images = {name: service.image for name, service in app.services().items()}
+    has_old_images = all(
+        is_same_image(images.get(name, ""), old.reference()) for name, old in update.old.items()
+    )
+    if not (update.volumes and has_old_images):
+        return False
+    if any(isinstance(one, Downgrade) for one in installed.check(app, images).findings):
         return False
     return steps.sources(update, data.locate(app.lab.hosts, app.manager, update.volumes)) is None
 

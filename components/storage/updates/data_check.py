@@ -120,10 +120,8 @@ class DataCheck:
         """Ends the unfinished updates of stacks that this run removes. Raises PhoneError."""
         with self._mutex:
             for stack in sorted(self._journals().keys() & stacks):
-                try:
-                    self._settle(stack, ())
-                except UpdateError as error:
-                    self._site.echo(f"warning: {error}")
+                interrupted.abandon(self._site, stack)
+                self._versions.forget()
 
     def _journals(self) -> Mapping[str, journal.Journal]:
         """Returns the journals that earlier runs have left. Raises PhoneError."""

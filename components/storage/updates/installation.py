@@ -80,10 +80,11 @@ class Installation:
                 return not_rolled_back(stack)
             return describe(stack, steps.roll_back(lab.journal.update, lab))
         except CloudletError as error:
-            remedy = f"`{hint('up')}` goes on with it"
+            what, remedy = "rollback", f"`{hint('up')}` goes on with it"
             if lab.journal.update.stage is Stage.TRYING:
+                what = "update"
                 remedy = f"`{hint('update', app=stack, undo=True)}` brings back the old version"
-            return f"The rollback of {stack} has not ended: {error}\nNo data is lost, and {remedy}"
+            return f"The {what} of {stack} has not ended: {error}\nNo data is lost, and {remedy}"
 
     def _back_up(self) -> SwarmLab:
         plan = self.plan

@@ -47,17 +47,17 @@ def settle(
 
 
 def abandon(site: Site, stack: str) -> None:
-    """Ends the stack's update, because its data is about to be replaced, or its swarm ends. If that
-    is impossible now, deletes the journal all the same: the volumes' image histories still keep an
-    old version off new data. Raises PhoneError."""
+    """Ends the stack's update, because its data is about to be replaced, or the stack is removed.
+    If that is impossible now, deletes the journal all the same: the volumes' image histories still
+    keep an old version off new data. Raises PhoneError."""
     try:
         settle(site, stack)
     except UpdateError as error:
         with site.manager() as manager:
             written = journal.take_over(manager, stack)
         if written:
-            SwarmLab(site=site, journal=written).close()
             site.echo(f"warning: {error}. It is given up{_half_restored(written.update)}")
+            SwarmLab(site=site, journal=written).leave_stopped()
 
 
 def _half_restored(update: Update) -> str:

@@ -133,9 +133,23 @@ class SwarmLab:
     def start_present(self) -> None:
         self.check_owner()
         with self.site.manager() as manager:
-            for name in services.postpone(manager, self.journal):
-                self.site.echo(f"{name} stays stopped until `{hint('up')}` deploys it")
-            services.start(manager, self.journal, services.staying(manager, self.journal))
+            postponed = services.postpone(manager, self.journal)
+            staying = {*services.staying(manager, self.journal)} - {*postponed}
+            services.start(manager, self.journal, staying)
+        self._name_stopped(postponed)
+
+    def leave_stopped(self) -> None:
+        """Deletes the journal, and leaves the stopped services to their next rollouts."""
+        with self.site.manager() as manager:
+            if self.journal.update.stage in (Stage.TRYING, Stage.RESTORING):
+                services.postpone(manager, self.journal)
+            stopped = services.held(manager, self.journal)
+        self.close()
+        self._name_stopped(stopped)
+
+    def _name_stopped(self, names: Collection[str]) -> None:
+        for name in names:
+            self.site.echo(f"{name} stays stopped until `{hint('up')}` deploys it")
 
 
 def describe(stack: str, rollback: Rollback) -> str:

@@ -323,7 +323,9 @@ def test_a_lost_volume_is_behind_the_nas_even_if_its_restore_is_interrupted(new_
         raise KeyboardInterrupt
 
     held = PhoneVolume(volume=volume, phone=phone.name)
-    move = Mock(run=run, held=lambda *_: held, group=Mock(volumes={DATA: {}}))
+    move = Mock(
+        lab=Mock(swarm_id=""), run=run, held=lambda *_: held, group=Mock(volumes={DATA: {}})
+    )
     for module, name, answer in [
         (scheduled_restore, "_find", (Mock(held=()), {DATA})),
         (scheduled_restore.from_backup, "before_update", ()),

@@ -53,6 +53,9 @@ def task(desired, state, policy=None):
 class Lab:
     """Pulumi's state and a manager. ``app_migrate`` has done its work."""
 
+    # No update is open.
+    swarm_id = ""
+
     def __init__(self, phone):
         self.phone, self.stack, self.groups = phone, self, [GROUP]
         outputs = {"homes": {"data": [HOST.name]}, "generations": {"data": 100}}

@@ -390,7 +390,6 @@ def test_status_reports_an_interrupted_update_until_an_undo_ends_it(lab, stage):
     lab.interrupt(stage)
     (problem,) = lab.problems
     assert problem.message.startswith("the update of x has not ended; `make up` ends it")
-    assert ("keeps what users have written" in problem.message) is lab.runs_new_version
     lab.command(undo.undo)
     assert (lab.state, lab.problems, lab.up(), lab.state) == (OLD, [], 0, OLD)
 
@@ -430,6 +429,22 @@ def test_an_undo_after_an_interrupted_update_that_was_rolled_back_only_pins_the_
     assert (lab.up(), lab.state, lab.problems) == (0, (0, 0, {"old", "new"}), [])
 
 
+def test_an_old_image_on_migrated_data_does_not_count_as_rolled_back(lab):
+    old = copy.deepcopy(lab.swarm["x_web"])
+    lab.write(1)
+    lab.command(update.update)
+    lab.machines["b"].volumes = {"x_data": lab.data("x_data")}
+    holds.begin(old, holds.Hold.NEWER_DATA)
+    lab.send(old)
+    with pytest.raises(OperationError, match="the old data of x is missing"):
+        lab.command(undo.undo)
+
+
+def test_status_says_that_up_keeps_the_writes_of_a_version_that_runs_unwatched(lab):
+    assert lab.kill(lambda: lab.deploy(1), lambda: lab.runs_new_version)
+    assert ["keeps what users have written" in it.message for it in lab.problems] == [True]
+
+
 def test_a_completed_service_does_not_keep_a_rollback_from_ending(lab):
     def deploy(release):
         lab.write(release)
@@ -451,15 +466,18 @@ def test_a_completed_service_does_not_keep_a_rollback_from_ending(lab):
 def test_a_restore_does_not_delete_the_backup_that_it_is_to_put_back(lab):
     lab.interrupt(Stage.TRYING)
     names = [*lab.machines["b"].volumes]
-    with pytest.raises(OperationError, match="`make update APP=x UNDO=1` puts it back"):
-        open_updates.refuse_their_backups(lab.deployed, names)
+    with pytest.raises(OperationError, match="`make update APP=x UNDO=1` for the old version"):
+        open_updates.refuse_their_copies(lab.deployed, names)
 
 
 def test_no_rollback_follows_a_restore_although_the_update_could_not_end(lab):
     lab.interrupt(Stage.RESTORING)
     services.stop(lab.machines["a"], journal.read_all(lab.machines["a"])["x"])
     deployed, lab.off = lab.deployed, {"b"}
+    with pytest.raises(steps.UpdateError, match="cannot now"):
+        open_updates.end(deployed, ["x_data"], lab.said.append, insists=False)
     open_updates.end(deployed, ["x_data"], lab.said.append)
+    assert "x_web stays stopped until `make up`" in lab.text
     assert (lab.stage("x"), "It is given up" in lab.text) == (None, True)
 
 
