@@ -237,10 +237,13 @@ class Gates:
         left = had_volumes - {name for name, spec in specs.items() if pinned_volumes(spec)}
         removed = {name for name in absent | left if name and not run_limit.current().waits(name)}
         if removed and not self._swarm.stacks.may_lack_stacks:
+            mounted = {volume for spec in specs.values() for volume in pinned_volumes(spec)}
+            data_check = await self._data_check
             try:
-                await in_thread((await self._data_check).end_removed, removed)
-            except PhoneError as error:
-                pulumi.warn(f"the unfinished updates cannot be read: {error}")
+                await in_thread(data_check.end_removed, removed, mounted)
+            except CloudletError as error:
+                # A stack that needs the volumes is held back by its own check.
+                pulumi.warn(str(error))
 
     async def _check_versions(self, spec: StackSpec, planned: Sequence[PlannedService]) -> Ruling:
         decision = await in_thread((await self._data_check).check, spec, planned)

@@ -53,6 +53,7 @@ from components.storage.downgrades import downgrade_check, downgrade_inputs
 from components.storage.downgrades.downgrade_check import DowngradeCheck
 from components.storage.folders import first_copy, last_deployment, source
 from components.storage.folders.app_folder import AppFolder
+from components.storage.folders.folder_gate import pinned_volumes
 from components.storage.folders.folder_record import FolderRecord
 from components.storage.folders.importer import Importer
 from components.storage.folders.mirroring import Mirror
@@ -636,7 +637,8 @@ class ImitatedLab:
         first, held = order.with_needs(options.updating), set()
         site = Site(hosts=self.hosts, manager=self._manager, echo=self._say, now=self.now)
         data_check = DataCheck(site, check, options, first)
-        data_check.end_removed(self._in_state - self.specs.keys())
+        mounted = {volume for spec in self.specs.values() for volume in pinned_volumes(spec)}
+        data_check.end_removed(self._in_state - self.specs.keys(), mounted)
         for names in (first, [name for name in order.order if name not in first]):
             decisions = {name: self._admit(data_check, self.specs[name]) for name in names}
             refused = (self.specs[name] for name in names if decisions[name] is None)

@@ -14,7 +14,7 @@ from components.storage.downgrades.image_history import is_same_image
 from components.storage.downgrades.version_model import Downgrade
 from components.storage.updates import data, steps
 from components.storage.updates.steps import Rollback
-from components.storage.updates.swarm_lab import SwarmLab, describe
+from components.storage.updates.swarm_lab import SwarmLab, describe, stays_stopped
 
 from . import installed, journals, rollback, versions
 from .running_lab import RunningLab, RunningStack
@@ -67,7 +67,7 @@ def undo_in_program(app: RunningStack, *, yes: bool) -> None:
     if ended.fault or not ended.is_done:
         raise OperationError(describe(app.stack, ended))
     for name in (name for name, service in app.services().items() if service.is_stopped):
-        app.echo(f"{name} stays stopped until `{hint('up')}` deploys it")
+        app.echo(stays_stopped(name))
     app.echo(
         f"{describe(app.stack, ended)}. Write that into the Stack's files, or the next "
         f"`{hint('up')}` installs the new version again"

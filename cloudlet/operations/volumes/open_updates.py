@@ -9,10 +9,9 @@ from cloudlet.operations.lifecycle import take_over
 from components.project.hints import hint
 from components.remote import host_cache
 from components.remote.swarm_api import any_manager
-from components.storage.updates import interrupted, journal
+from components.storage.updates import data, interrupted, journal
 from components.storage.updates.decision import Keep
-from components.storage.updates.swarm_lab import Site
-from components.storage.volumes.scan_model import MOVED
+from components.storage.updates.swarm_lab import Site, stays_stopped
 
 
 def end(
@@ -29,7 +28,8 @@ def end(
         lab.stack.refuse_running()
         take_over.refuse_old(lab.stack.read_state())
         if insists:
-            interrupted.abandon(site, written.stack)
+            for name in interrupted.abandon(site, written.stack):
+                echo(stays_stopped(name))
         else:
             interrupted.settle(site, written.stack)
 
@@ -38,16 +38,20 @@ def refuse_their_copies(lab: DeployedLab, copies: Collection[str]) -> None:
     """Raises OperationError if :func:`end` may delete one of these set-aside copies."""
     if not lab.swarm_id:
         return
-    volumes = {name.partition(MOVED)[0] for name in copies}
     with _site(lab, print).manager() as manager:
-        for stack, written in journal.read_all(manager).items():
-            is_meant = not volumes.isdisjoint(written.update.volumes)
-            if is_meant and not isinstance(interrupted.action_for(manager, written), Keep):
-                raise OperationError(
-                    f"the update of {stack} has not ended, and its end may delete that copy. First "
-                    f"run `{hint('up')}`, or `{hint('update', app=stack, undo=True)}` for the old "
-                    "version with its data"
-                )
+        journals = journal.read_all(manager).values()
+        endangered = {
+            written.stack
+            for written in journals
+            if not isinstance(interrupted.action_for(manager, written), Keep)
+        }
+    for copy in data.kept_copies(lab.hosts) if endangered else ():
+        if copy.name in copies and copy.stack in endangered:
+            raise OperationError(
+                f"the update of {copy.stack} has not ended, and its end may delete {copy.name}. "
+                f"First run `{hint('update', app=copy.stack, undo=True)}` for the old version with "
+                f"its data, or `{hint('update', app=copy.stack, keep=True)}`"
+            )
 
 
 def _site(lab: DeployedLab, echo: Callable[[str], None]) -> Site:

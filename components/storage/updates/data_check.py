@@ -33,7 +33,7 @@ from . import data, interrupted, journal, plan
 from .decision import Action, Continue
 from .plan import TrialPlan
 from .steps import UpdateError
-from .swarm_lab import Site
+from .swarm_lab import Site, stays_stopped
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -116,11 +116,16 @@ class DataCheck:
         with self._mutex:
             return self._settle(stack, ()) is not None
 
-    def end_removed(self, stacks: Collection[str]) -> None:
-        """Ends the unfinished updates of stacks that this run removes. Raises PhoneError."""
+    def end_removed(self, stacks: Collection[str], mounted: Collection[str]) -> None:
+        """Ends the unfinished updates of stacks that this run removes. That of a volume which is
+        still ``mounted`` is never given up. Raises CloudletError."""
         with self._mutex:
             for stack in sorted(self._journals().keys() & stacks):
-                interrupted.abandon(self._site, stack)
+                if {*self._journals()[stack].update.volumes} & {*mounted}:
+                    self._settle(stack, ())
+                    continue
+                for name in {*interrupted.abandon(self._site, stack)} & {*self._versions.declared}:
+                    self._site.echo(stays_stopped(name))
                 self._versions.forget()
 
     def _journals(self) -> Mapping[str, journal.Journal]:

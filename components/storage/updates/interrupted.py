@@ -46,10 +46,10 @@ def settle(
     return action
 
 
-def abandon(site: Site, stack: str) -> None:
+def abandon(site: Site, stack: str) -> list[str]:
     """Ends the stack's update, because its data is about to be replaced, or the stack is removed.
-    If that is impossible now, deletes the journal all the same: the volumes' image histories still
-    keep an old version off new data. Raises PhoneError."""
+    If that is impossible now, deletes the journal all the same, and returns the services that stay
+    stopped. The image histories still keep an old version off new data. Raises PhoneError."""
     try:
         settle(site, stack)
     except UpdateError as error:
@@ -57,7 +57,8 @@ def abandon(site: Site, stack: str) -> None:
             written = journal.take_over(manager, stack)
         if written:
             site.echo(f"warning: {error}. It is given up{_half_restored(written.update)}")
-            SwarmLab(site=site, journal=written).leave_stopped()
+            return SwarmLab(site=site, journal=written).leave_stopped()
+    return []
 
 
 def _half_restored(update: Update) -> str:

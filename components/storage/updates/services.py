@@ -75,12 +75,13 @@ def observe(manager: Engine, stack: str, volumes: Collection[str]) -> dict[str, 
 
 def versions(stack: str, services: Mapping[str, OldService]) -> dict[str, Locked]:
     """Returns the image of each of the stack's own services, except those that never had one. That
-    of a stopped service may never have run."""
+    of a stopped service may never have run, and neither may that which :func:`postpone` has set."""
     specs = (service.spec for service in services.values() if stack_of(service.spec) == stack)
     return {
         spec["Name"]: Locked.of(image_of(spec))
         for spec in specs
         if not is_idle(spec) and OWNER_STOPPED_LABEL not in spec["Labels"]
+        if Hold.UPDATE not in holds.of(spec)
     }
 
 

@@ -136,20 +136,22 @@ class SwarmLab:
             postponed = services.postpone(manager, self.journal)
             staying = {*services.staying(manager, self.journal)} - {*postponed}
             services.start(manager, self.journal, staying)
-        self._name_stopped(postponed)
+        for name in postponed:
+            self.site.echo(stays_stopped(name))
 
-    def leave_stopped(self) -> None:
-        """Deletes the journal, and leaves the stopped services to their next rollouts."""
+    def leave_stopped(self) -> list[str]:
+        """Deletes the journal. Returns the stopped services, which only their rollouts start."""
         with self.site.manager() as manager:
             if self.journal.update.stage in (Stage.TRYING, Stage.RESTORING):
                 services.postpone(manager, self.journal)
             stopped = services.held(manager, self.journal)
         self.close()
-        self._name_stopped(stopped)
+        return stopped
 
-    def _name_stopped(self, names: Collection[str]) -> None:
-        for name in names:
-            self.site.echo(f"{name} stays stopped until `{hint('up')}` deploys it")
+
+def stays_stopped(service: str) -> str:
+    """Returns the line for a service that an update has left to its next rollout."""
+    return f"{service} stays stopped until `{hint('up')}` deploys it"
 
 
 def describe(stack: str, rollback: Rollback) -> str:

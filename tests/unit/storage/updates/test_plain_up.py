@@ -445,6 +445,15 @@ def test_status_says_that_up_keeps_the_writes_of_a_version_that_runs_unwatched(l
     assert ["keeps what users have written" in it.message for it in lab.problems] == [True]
 
 
+def test_the_version_of_a_given_up_update_counts_as_new_at_its_next_try(lab):
+    lab.interrupt(Stage.TRYING)
+    deployed, lab.off = lab.deployed, {"b"}
+    open_updates.end(deployed, ["x_data"], lab.said.append)
+    lab.off = set()
+    assert lab.kill(lab.up, lambda: lab.runs_new_version)
+    assert (lab.deploy(0), lab.state) == (1, NEW)
+
+
 def test_a_completed_service_does_not_keep_a_rollback_from_ending(lab):
     def deploy(release):
         lab.write(release)
