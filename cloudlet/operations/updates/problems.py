@@ -14,8 +14,10 @@ from components.images.versions.update_record import Stage
 from components.names import proxy
 from components.project.hints import hint
 from components.remote.swarm_objects import ServiceObject
-from components.storage.updates.decision import Keep, decide
 from components.storage.updates.journal import Journal
+
+# It loads Pulumi's SDK, which `status` needs only for an unfinished update.
+lazy from components.storage.updates.decision import Keep, decide
 
 
 def unfinished(
