@@ -14,7 +14,7 @@ import re
 import sys
 import threading
 from collections.abc import Awaitable, Callable, Container, Generator, Iterable, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from importlib import metadata
 from itertools import pairwise
 from pathlib import Path
@@ -29,7 +29,7 @@ from pulumi.runtime import mocks, resource, rpc, rpc_manager, settings, stack
 from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc, language_pb2, resource_pb2, source_pb2
 
 from components.history import notes
-from components.project import run_limit, run_log, stack_settings
+from components.project import run_limit, run_log, run_options, stack_settings
 from components.project.folder import PROJECT_FILE
 from components.run import begin_run, shared
 
@@ -111,6 +111,36 @@ class _StepError(pulumi.RunError):
     has_left_resource = False
 
 
+class _Registrations:
+    def __init__(self) -> None:
+        self.types: dict[str, str] = {}  # by URN
+        self.failed: list[str] = []
+
+
+def _wrap_registration() -> None:
+    """Surrounds each registration of a resource, and records its result."""
+    monitor, known = _settings.get_monitor(), shared(_Registrations)
+    register, is_preview = monitor.RegisterResource, settings.is_dry_run()
+
+    def wrapped(request: Any) -> Any:
+        inputs = request.object.fields
+        if is_preview and request.type.startswith("command:") and "connection" in inputs:
+            _unmark_unknowns([inputs["connection"]])
+        # The time includes the provider's work.
+        span = run_log.span(request.name, f"register {request.type}")
+        is_logged = request.custom and run_log.is_debug() and not run_options.current().logs_events
+        with span if is_logged else nullcontext():
+            response = register(request)
+        known.types[response.urn] = request.type
+        if response.result != resource_pb2.SUCCESS:
+            known.failed.append(response.urn)
+            # See `_fail_dependents`.
+            raise _StepError("an earlier step has failed, so the steps that need it did not run")
+        return response
+
+    monitor.RegisterResource = wrapped
+
+
 def _fail_dependents() -> None:
     """Fails the program if a resource needs one that has failed under ``--continue-on-error``.
 
@@ -118,14 +148,8 @@ def _fail_dependents() -> None:
     delete each resource that is declared in an ``apply``. Older SDKs failed the outputs themselves:
     https://github.com/pulumi/pulumi/pull/23844
     """
-    monitor, calls = _settings.get_monitor(), _settings.SETTINGS.rpc_manager
-    register, do_rpc = monitor.RegisterResource, calls.do_rpc
-
-    def register_or_raise(request: Any) -> Any:
-        response = register(request)
-        if response.result != resource_pb2.SUCCESS:
-            raise _StepError("an earlier step has failed, so the steps that need it did not run")
-        return response
+    calls = _settings.SETTINGS.rpc_manager
+    do_rpc = calls.do_rpc
 
     async def unless_own_failure(call: Callable[[], Awaitable[object]]) -> object:
         try:
@@ -139,40 +163,28 @@ def _fail_dependents() -> None:
     def do_tolerant_rpc(name: str, call: Callable[[], Awaitable[object]]) -> object:
         return do_rpc(name, functools.partial(unless_own_failure, call))
 
-    monitor.RegisterResource, calls.do_rpc = register_or_raise, do_tolerant_rpc
+    calls.do_rpc = do_tolerant_rpc
     # Without a pending call, the SDK would wait for the outputs first, and raise any failure.
     calls.rpcs.append(asyncio.ensure_future(asyncio.sleep(0)))
 
 
-def _send_unknowns_unmarked() -> None:
-    """Sends a command's unknown ``connection`` without its secret mark. It has no value to hide.
+def _unmark_unknowns(values: Iterable[struct_pb2.Value]) -> None:
+    """Takes the secret mark from a command's unknown ``connection``. It has no value to hide.
 
     pulumi-command turns a marked one into its defaults. `up --plan` then refuses the real one.
     Other inputs keep their marks, because `up --plan` also refuses a secret where the plan has
     none. The SDK's marks come from
     https://github.com/pulumi/pulumi/pull/24500
     """
-    monitor = _settings.get_monitor()
-    register = monitor.RegisterResource
     marked = struct_pb2.Struct()
     marked.update(rpc.wrap_rpc_secret(rpc.UNKNOWN))
-
-    def unmark(values: Iterable[struct_pb2.Value]) -> None:
-        for value in values:
-            if value.HasField("list_value"):
-                unmark(value.list_value.values)
-            elif value.HasField("struct_value"):
-                unmark(value.struct_value.fields.values())
-                if value.struct_value == marked:
-                    value.string_value = rpc.UNKNOWN
-
-    def register_unmarked(request: Any) -> Any:
-        inputs = request.object.fields
-        if request.type.startswith("command:") and "connection" in inputs:
-            unmark([inputs["connection"]])
-        return register(request)
-
-    monitor.RegisterResource = register_unmarked
+    for value in values:
+        if value.HasField("list_value"):
+            _unmark_unknowns(value.list_value.values)
+        elif value.HasField("struct_value"):
+            _unmark_unknowns(value.struct_value.fields.values())
+            if value.struct_value == marked:
+                value.string_value = rpc.UNKNOWN
 
 
 def _keep_read_ids_known() -> None:
@@ -200,30 +212,19 @@ def _note_success() -> None:
     https://github.com/pulumi/pulumi/blob/v3.281.0/pkg/resource/deploy/deployment_executor.go
     """
     monitor = _settings.get_monitor()
-    register, wait = monitor.RegisterResource, monitor.SignalAndWaitForShutdown
-    urns: list[str] = []
-    declared: set[str] = set()
-    # The engine checks no excluded resource, but in such a run none of them has an edit.
-    needs_checks = not run_limit.current().is_whole
-
-    def register_and_list(request: Any) -> Any:
-        response = register(request)
-        declared.add(response.urn)
-        # With --continue-on-error, a different provider's resource may have failed.
-        has_failed = response.result != resource_pb2.Result.SUCCESS
-        if has_failed or (needs_checks and request.type.startswith(_DYNAMIC_TYPE)):
-            urns.append(response.urn)
-        return response
+    wait, known = monitor.SignalAndWaitForShutdown, shared(_Registrations)
 
     def wait_and_note(request: Any) -> Any:
         response = wait(request)
+        own = [urn for urn, kind in known.types.items() if kind.startswith(_DYNAMIC_TYPE)]
         # A run whose end cannot be checked is recorded as failed.
         with suppress(saved_state.UnreadableStateError):
-            notes.add(notes.NoteKind.UNDELETED, *_undeleted(declared))
-            notes.add_success(urns)
+            notes.add(notes.NoteKind.UNDELETED, *_undeleted(known.types))
+            # The engine checks no excluded resource, but in a whole run none of them has an edit.
+            notes.add_success(known.failed + ([] if run_limit.current().is_whole else own))
         return response
 
-    monitor.RegisterResource, monitor.SignalAndWaitForShutdown = register_and_list, wait_and_note
+    monitor.SignalAndWaitForShutdown = wait_and_note
     notes.begin(_engine_of_program())
 
 
@@ -251,20 +252,6 @@ def _engine_of_program() -> str:
             return variables.get("engine_address") or variables.get("engine") or ""
     # Pulumi's launcher has replaced `sys.argv` with the program's arguments.
     return dict(pairwise(sys.orig_argv)).get("--engine", "")
-
-
-def log_registrations() -> None:
-    """Logs how long Pulumi's engine takes for each resource, including the provider's work."""
-    monitor: Any = settings.get_monitor()
-    register = monitor.RegisterResource
-
-    def logged(request: Any) -> Any:
-        if not request.custom:
-            return register(request)
-        with run_log.span(request.name, f"register {request.type}"):
-            return register(request)
-
-    monitor.RegisterResource = logged
 
 
 @contextmanager
@@ -423,9 +410,9 @@ def begin_program() -> None:
         begin_run()
     shared(_LastProgram).root = root
     if settings.get_monitor() and not is_mocked():
+        _wrap_registration()
         _fail_dependents()
         if settings.is_dry_run():
-            _send_unknowns_unmarked()
             _keep_read_ids_known()
         else:
             _note_success()

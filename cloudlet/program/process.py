@@ -9,7 +9,7 @@ from pulumi.runtime import config
 
 from components import pulumi_compat
 from components.dynamic import interruption
-from components.project import run_log, run_options
+from components.project import run_log
 
 # Python's default is 700 to 2,000, but nearly all objects live until the program ends.
 # Gain: 0.5 s of processor time in a preview of 30 phones.
@@ -26,7 +26,7 @@ def prepared() -> Generator[None]:
         interruption.end_quietly()
         gc.set_threshold(_OBJECTS_PER_COLLECTION)
     pulumi_compat.speed_up_program()
-    _start_log()
+    run_log.start_in_pulumi(pulumi.get_stack(), {**config.get_config_env(), **config.CONFIG.get()})
     try:
         with (
             run_log.span("program", "deploy"),
@@ -39,9 +39,3 @@ def prepared() -> Generator[None]:
     except Exception as error:
         error.add_note(run_log.crash("program", error))
         raise
-
-
-def _start_log() -> None:
-    run_log.start_in_pulumi(pulumi.get_stack(), {**config.get_config_env(), **config.CONFIG.get()})
-    if run_log.is_debug() and not run_options.current().logs_events:
-        pulumi_compat.log_registrations()

@@ -161,7 +161,7 @@ def test_a_preview_knows_the_id_of_a_resource_that_it_reads(monitor, asked, answ
 )
 def test_a_preview_unmarks_only_a_commands_unknown_connection(monitor, type_, unknown):
     sent = []
-    monitor.RegisterResource = sent.append
+    monitor.RegisterResource = lambda it: sent.append(it) or resource_pb2.RegisterResourceResponse()
 
     def inputs(unknown, known):
         return {"connection": unknown, "spec": {"env": [unknown, known, {}]}, "stdin": known}
@@ -207,6 +207,7 @@ def test_a_deletion_that_has_failed_is_noted_although_the_engine_answers(
     monkeypatch.setattr(pulumi_compat.saved_state, "resources_now", lambda *_: saved)
     monkeypatch.setattr(pulumi_compat.notes, "begin", lambda _: None)
     monkeypatch.setattr(pulumi_compat.notes, "add", lambda *note: noted.append(note))
+    pulumi_compat._wrap_registration()
     pulumi_compat._note_success()
     monitor.RegisterResource(resource_pb2.RegisterResourceRequest(type=SERVICE))
     monitor.SignalAndWaitForShutdown(None)

@@ -186,9 +186,13 @@ def test_a_limited_run_that_leaves_no_edit_out_is_deployed(
     monkeypatch.setattr(pulumi_compat._settings, "get_monitor", lambda: monitor)
     monkeypatch.setattr(pulumi_compat, "_engine_of_program", lambda: ENGINE)
     monkeypatch.setattr(pulumi_compat, "_undeleted", lambda _: [])
+    pulumi_compat._wrap_registration()
     pulumi_compat._note_success()
     roll_out("wiki", "web:2")
-    monitor.RegisterResource(RegisterResourceRequest(type="pulumi-python:dynamic/cloudlet:Step"))
+    with suppress(pulumi_compat._StepError):
+        monitor.RegisterResource(
+            RegisterResourceRequest(type="pulumi-python:dynamic/cloudlet:Step")
+        )
     monitor.SignalAndWaitForShutdown(None)
     assert end(phones).result == result
 
