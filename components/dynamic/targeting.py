@@ -71,6 +71,12 @@ def state() -> Saved:
     return state_of(urn) if urn else ()
 
 
+def is_refresh() -> bool:
+    """Returns whether ``diff`` has got the state's own inputs as the new ones, and no program's."""
+    urn = getattr(pulumi_compat.current_call()[1], "urn", "")
+    return bool(urn) and urn not in shared(_Registered)
+
+
 def is_swarm_lost(swarm_id: str) -> bool:
     """Returns whether a refresh has dropped a swarm, or this run has made a new one in its place.
     A refresh does not drop the resources that cannot be read."""

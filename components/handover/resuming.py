@@ -5,19 +5,10 @@ from collections.abc import Collection, Mapping
 from components.compose.identifiers import OWNER_STOPPED_LABEL
 from components.remote.swarm_objects import ServiceSpec
 from components.services import holds, jobs
-from components.services.holds import Hold
 from components.services.readiness.convergence import ENDED_LABEL
 from components.services.sending import wants_tasks
 
 from .held_spec import Record, has_port, has_volume, record_of
-
-_HOLDS = {
-    Hold.UPDATE: "an update of its stack has not ended",
-    Hold.MOVE: "the work on one of its volumes has not ended",
-    Hold.NEWER_DATA: "its image is older than its data",
-    Hold.RENEWAL: "the renewal of one of its volumes has not ended",
-    Hold.PORTS: "a different service has its ports",
-}
 
 
 def obstacle(record: Record, specs: Mapping[str, ServiceSpec], coming: Collection[str] = ()) -> str:
@@ -42,7 +33,7 @@ def why_idle(spec: ServiceSpec, record: Record) -> str:
     """Returns why the end of its handover does not start a service that should run; empty if it
     does, or if there is nothing to start."""
     if record["was_running"]:
-        return next((_HOLDS[hold] for hold in holds.of(spec) if hold in _HOLDS), "")
+        return holds.reason(spec)
     is_job = any(mode.endswith("Job") for mode in spec["Mode"])
     if is_job and not record["successors"] and OWNER_STOPPED_LABEL not in spec["Labels"]:
         return "Swarm would repeat this job"

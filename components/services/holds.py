@@ -4,7 +4,7 @@ Each hold is a label of the service, whose value is the number of replicas to st
 outlives an interrupted command, and several holds may overlap.
 
 A rollout sends a whole new spec, which ends all holds. So `up` finishes moves and updates, and
-checks versions, before its rollouts.
+checks versions, before its rollouts. It then rolls out each service that is still held.
 """
 
 from enum import StrEnum
@@ -12,6 +12,7 @@ from enum import StrEnum
 from components.compose.identifiers import (
     NOWHERE,
     OWNER_STOPPED_LABEL,
+    ROLLED_BACK_LABEL,
     SCHEDULE_LABEL,
     TIMETABLE_LABEL,
     TIMEZONE_LABEL,
@@ -33,13 +34,35 @@ class Hold(StrEnum):
     MOVE = "cloudlet.stopped-for-move"
     """`move`, `restore` or `cp` works on a volume. If it is interrupted, `up` may end the hold."""
     NEWER_DATA = "cloudlet.stopped-for-newer-data"
-    """The image is older than the data. Only the downgrade check of `up` ends the hold."""
+    """The image is older than the data. Only a rollout ends the hold."""
     RENEWAL = "cloudlet.stopped-for-renewal"
     """`up --renew` empties a volume. If it is killed, the next `up` ends the hold."""
     PORTS = "cloudlet.stopped-for-ports"
     """An older release has handed the proxy's ports to a service."""
     HANDOVER = "cloudlet.stopped-for-handover"
     """A successor needs what the service had. Its own rollout, or its deletion, ends the hold."""
+
+
+_REASONS = {
+    Hold.UPDATE: "an update of its stack has not ended",
+    Hold.MOVE: "the work on one of its volumes has not ended",
+    Hold.NEWER_DATA: "its image is older than its data",
+    Hold.RENEWAL: "the renewal of one of its volumes has not ended",
+    Hold.PORTS: "a different service has its ports",
+}
+
+
+def awaits_rollout(spec: ServiceSpec) -> bool:
+    """Returns whether the work on a service's data has stopped or reverted it, and left the rest to
+    `up`. A command that still works on one of its volumes keeps it stopped."""
+    labels = spec.get("Labels") or {}
+    marks = (Hold.UPDATE, Hold.NEWER_DATA, Hold.RENEWAL, ROLLED_BACK_LABEL)
+    return Hold.MOVE not in labels and any(mark in labels for mark in marks)
+
+
+def reason(spec: ServiceSpec) -> str:
+    """Returns why a service is held, apart from a handover; empty if it is not."""
+    return next((_REASONS[hold] for hold in of(spec) if hold in _REASONS), "")
 
 
 def of(spec: ServiceSpec) -> list[Hold]:

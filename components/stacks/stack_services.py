@@ -10,7 +10,6 @@ import pulumi_docker as docker
 from pulumi.output import UNKNOWN
 
 from components.compose import Service, secret_marks
-from components.dynamic import lab_lock
 from components.handover.claims import Claims
 from components.project import run_options
 from components.remote.swarm_objects import ServiceSpec
@@ -270,10 +269,8 @@ class StackServices:
             # Only the phones know, and a saved plan must allow any answer.
             return cast("Any", UNKNOWN)
 
-        def when_passed(_: object) -> pulumi.Output[dict[str, Any]] | None:
+        def when_passed(_: object) -> dict[str, Any] | None:
             decision, props = self._decision(), dict[str, Any]()
-            if name in decision.forced:
-                props["attempt"] = lab_lock.new_id()
             if decision.trial:
                 props["plan"] = decision.trial.dump()
                 props["hosts"] = [host.to_inputs() for host in decision.hosts]
@@ -281,8 +278,9 @@ class StackServices:
                     self._swarm_name(peer): self._images.login(peer)
                     for peer in self._scope.spec.services.values()
                 }
-            # An image's name may contain a secret, too.
-            return pulumi.Output.secret(props) if props else None
+            # An image's name may contain a secret, too. `up --plan` refuses a wholly secret input.
+            props = {key: pulumi.Output.secret(value) for key, value in props.items()}
+            return props | {"is_forced": True} if name in decision.forced else props or None
 
         return pulumi.Output.from_input([*self._gates[name]]).apply(when_passed)
 

@@ -181,7 +181,7 @@ class Gates:
             reason = f"the update of {stack} needs {', '.join(blocked)}, which cannot start now"
             return await self._block_all(stack, images, [*doubt.reasons, reason])
         if _has_versions(spec) and not doubt.services:
-            await self._prepare_start(spec, planned)
+            await self._stop_removed(spec)
         return doubt
 
     async def _block_all(
@@ -252,11 +252,11 @@ class Gates:
             pulumi.warn(warning)
         return decision.ruling
 
-    async def _prepare_start(self, spec: StackSpec, planned: Sequence[PlannedService]) -> None:
+    async def _stop_removed(self, spec: StackSpec) -> None:
         handed_over = self.handed_over.get(spec.name)
         known = await handed_over() if handed_over else ()
         try:
-            stopped = await in_thread((await self._data_check).prepare_start, spec, planned, known)
+            stopped = await in_thread((await self._data_check).stop_removed, spec, known)
         except PhoneError as error:
             raise pulumi.RunError(str(error)) from None
         for name in stopped:
@@ -315,6 +315,8 @@ class Gates:
     async def _fail_if_held(self, stack: str) -> None:
         if not (await self._blocks[stack]).services:
             return
+        # The refusal does not come if a different stack fails first.
+        pulumi.info(f"{stack} is held back by a check of its data")
         # The other stacks wait for those of an update, and so never start if one of these is
         # blocked.
         is_first = stack in self._first

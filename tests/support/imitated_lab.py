@@ -687,7 +687,7 @@ class ImitatedLab:
             self._say(line)
         if decision.ruling.refusal or not self._import(spec):
             return None
-        data_check.prepare_start(spec, planned, self._handed_over())
+        data_check.stop_removed(spec, self._handed_over())
         return decision
 
     def _handed_over(self):
@@ -734,7 +734,7 @@ class ImitatedLab:
             if name in decision.forced or name not in self.swarm or self._sent.get(name) != wanted:
                 props = {"plan": decision.trial.dump()} if decision.trial else {}
                 if self._sent.get(name, wanted) != wanted:
-                    # The service's Drain records that a different spec may be sent.
+                    # The service's label shows that a different spec was sent.
                     self._sent[name] = None
                 with taking_part(name, "swarm", props, lambda: site):
                     self._stop_predecessors(spec)

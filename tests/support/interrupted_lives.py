@@ -18,23 +18,29 @@ import pytest
 from cloudlet.operations.updates import undo, update
 from cloudlet.operations.volumes import open_updates
 from components.base.errors import CloudletError
+from components.stacks.rollouts import rollout
 from components.storage.downgrades import downgrade_inputs
 from components.storage.updates import journal
-from tests.support.imitated_lab import ImitatedLab
+from tests.support.imitated_rollouts import LabWithRollouts
 
 APP, WORKER, OTHER = "acme/app", "acme/worker", "acme/other"
 RELEASES = 6
 # The services beside the application. Only `worker` and `api` acknowledge writes.
 COMPANIONS = ("db", "migrate", "setup", "worker", "api")
 # About how many changes the updates make, from that of a small stack to a large one's rollback.
-CHANGES = (10, 18, 45)
+CHANGES = (10, 20, 55)
+# The parsed files by their content, because parsing would take most of a life's time.
+_SPECS = {}
 
 
-class Life(ImitatedLab):
+class Life(LabWithRollouts):
     """``acknowledged`` has, by volume, the rows that must be in it."""
 
     def __init__(self, folder, monkeypatch, seed):
         super().__init__(folder, monkeypatch)
+        # Only messages depend on these, which would take a third of a life's time.
+        monkeypatch.setattr(rollout, "rotation_warning", lambda *_: "")
+        monkeypatch.setattr(rollout.RolloutProvider, "reasons", lambda *_: ())
         self.chance = random.Random(seed)
         for _ in range(RELEASES):
             self.releases.publish(APP)
@@ -72,8 +78,11 @@ class Life(ImitatedLab):
         self.stacks = {} if self.is_removed else {self.name: document}
 
     def read_files(self):
-        super().read_files()
-        for name, spec in self.specs.items():
+        if (text := repr(self.stacks)) not in _SPECS:
+            super().read_files()
+            _SPECS[text] = self.specs
+        self.specs = {}
+        for name, spec in _SPECS[text].items():
             found = {key: replace(it, stopped=self.is_stopped) for key, it in spec.services.items()}
             self.specs[name] = replace(spec, services=found)
 
@@ -161,6 +170,11 @@ class Life(ImitatedLab):
         wanted = [] if self.is_stopped else downgrade_inputs.declared(self.specs.values())
         idle = [name for name in wanted if name not in self.tasks]
         assert not idle or (has_failed and self.name in "".join(self.said)), f"{idle} do not run"
+        if not has_failed:
+            images = {name: image for name, (image, _) in self.tasks.items()}
+            assert images == {name: self.planned[name] for name in wanted}, "other versions run"
+            revisions = {**self.revisions}
+            assert (self.up(), self.revisions) == (0, revisions), "a second up changes a service"
 
 
 def live(seed, folder):

@@ -199,10 +199,7 @@ def _fault(
         return "service-restarts", f"{text}. {_RUN_ONCE}" if last.error == EARLY_EXIT else text
     deployed_replicas = recorded.replicas.get(service.name, 0)
     if service.wanted < deployed_replicas and not service.job and not service.is_kept_ended:
-        return "service-scaled-down", (
-            f"was scaled down from {deployed_replicas} to {service.wanted} tasks; "
-            f"`{hint('refresh up')}` scales it back"
-        )
+        return "service-scaled-down", _why_scaled_down(service, deployed_replicas)
     if service.resting and failures and _is_last_run(failures[-1], service, running):
         error = failed_tasks.explain(failures[-1].error, service.name, running)
         return "job-failed", (
@@ -214,6 +211,13 @@ def _fault(
     if not reason:
         reason = _why_a_task_does_not_run(service, running, recorded, failures)
     return "service-lacks-tasks", f"runs {service.running} of {service.wanted} tasks: {reason}"
+
+
+def _why_scaled_down(service: SwarmService, deployed: int) -> str:
+    repair = hint("refresh up")
+    if reason := service.held_because:
+        return f"is stopped, because {reason}; if no command is running, run `{repair}`"
+    return f"was scaled down from {deployed} to {service.wanted} tasks; `{repair}` scales it back"
 
 
 def _without_stale_rollback(

@@ -24,7 +24,7 @@ from components.remote.swarm_objects import (
     ServiceSpec,
     TaskObject,
 )
-from components.services import unnamed_data
+from components.services import holds, unnamed_data
 from components.services.holds import Hold
 from components.services.jobs import JobState, state_of
 from components.services.readiness import out_of_memory, unhealthy_exits
@@ -129,6 +129,7 @@ class SwarmService:
     is_stopped: bool = False
     """Whether its stack has ``stopped: true``."""
     is_handed_over: bool = False
+    held_because: str = ""
     is_kept_ended: bool = False
     """Whether `up` has scaled it to 0 because it has completed."""
     filled_version: str = ""
@@ -336,6 +337,7 @@ def _service(
         is_stopped=OWNER_STOPPED_LABEL in labels,
         is_kept_ended=is_kept_ended(service),
         is_handed_over=Hold.HANDOVER in labels,
+        held_because=holds.reason(spec),
         one_off_of=labels.get(ONE_OFF_LABEL, ""),
         filled_version=labels.get(RELEASE_LABEL, ""),
         subpaths=[

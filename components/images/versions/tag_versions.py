@@ -8,6 +8,7 @@ Two tags are comparable if they have the same form: ``1.24-alpine`` and ``v1.25-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
+from functools import cache
 
 from components.compose.image_references import familiar, untagged
 
@@ -73,6 +74,7 @@ class Version:
         return self.numbers[:common] > other.numbers[:common]
 
 
+@cache
 def parse(tag: str) -> Version | None:
     """Parses a tag. Returns ``None`` if it has no version, like ``latest`` or ``sha-12ab34f``."""
     if dated := _DATED.fullmatch(tag):

@@ -5,16 +5,14 @@ forgets a ``docker.Service``. A ``Rollout`` cannot delete it either, because Pul
 resource whose creation fails. A ``Drain`` is created before the rollout, and that cannot fail.
 """
 
-import hashlib
-import json
 from collections.abc import Mapping
 from typing import Any, TypedDict
 
 import pulumi
-from pulumi.dynamic import CheckResult, CreateResult, Resource
+from pulumi.dynamic import CreateResult, Resource
 
 from components.dynamic import Provider, echo_once, targeting
-from components.dynamic.props import PREVIEW, SwarmProps
+from components.dynamic.props import SwarmProps
 from components.handover.claims import Claims
 from components.handover.service_plan import CLAIMS, STOPPED
 from components.pulumi_compat import recorded_inputs
@@ -23,8 +21,6 @@ from components.remote.swarm_api import Access, inspect_service, manager_of
 from components.services import carriers, stopping
 from components.state.stacks import DockerObject
 from components.unrecorded import sweep
-
-from . import spec_numbers
 
 
 class _Outputs(TypedDict):
@@ -39,9 +35,6 @@ class DrainProvider(Provider):
     """Removes a service on delete. The resource's id is the service's name."""
 
     replaces = ("service_id",)
-
-    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
-        return CheckResult(spec_numbers.checked_drain(_olds, news), [])
 
     def create(self, props: _Inputs) -> CreateResult:
         # The managers stay out of the outputs, to keep the Pulumi state small.
@@ -67,7 +60,7 @@ class DrainProvider(Provider):
 
 class Drain(Resource, module="cloudlet", name="Drain"):
     """A resource whose deletion removes a service. Creating it has no effect. Its inputs
-    record what the rollout is about to send and to take, and from whom."""
+    record what the rollout is about to take, and from whom."""
 
     def __init__(
         self,
@@ -76,7 +69,6 @@ class Drain(Resource, module="cloudlet", name="Drain"):
         service: str,
         service_id: pulumi.Input[str],
         access: Access,
-        spec: pulumi.Input[Any] = None,
         claims: Claims | None = None,
         predecessors: pulumi.Input[Mapping[str, str] | None] = None,
         opts: pulumi.ResourceOptions | None = None,
@@ -86,9 +78,6 @@ class Drain(Resource, module="cloudlet", name="Drain"):
             "service_id": service_id,
             CLAIMS: claims.to_input() if claims else None,
             STOPPED: predecessors,
-            # A fast hash would let anybody with the state test guesses of a password.
-            spec_numbers.SPEC_HASH: pulumi.Output.secret(spec).apply(_hash),
-            PREVIEW: pulumi.runtime.is_dry_run(),
             **access.to_inputs(),
         }
         super().__init__(DrainProvider(), name, inputs, opts)
@@ -98,7 +87,3 @@ def _has_own_deletion(service_id: str) -> bool:
     """Returns whether the service's resource deletes it, as in the state of an older release."""
     recorded = DockerObject.all(targeting.state())
     return any(old.id == service_id and not old.is_retained for old in recorded)
-
-
-def _hash(spec: object) -> str:
-    return hashlib.sha256(json.dumps(spec, sort_keys=True).encode()).hexdigest()[:16]

@@ -6,7 +6,6 @@ https://github.com/moby/moby/issues/48783
 
 from collections.abc import Callable
 
-from components.compose.units import whole_numbers
 from components.dynamic import echo_once
 from components.remote.engine_api import Engine
 from components.remote.swarm_api import force_update, inspect_service, update_spec
@@ -16,6 +15,7 @@ from components.services.rollback import roll_back
 from components.services.sending import update_service
 from components.services.specs.adoption import keep_equivalent_parts
 
+from .rollout_changes import labelled
 from .rollout_props import RolloutInputs
 
 _ERROR = "unable to remount dir as readonly"
@@ -40,7 +40,7 @@ def wait_with_retry(
         roll_back(manager, name, has_crashed=True)
     running = inspect_service(manager, name)
     if update_state(running).startswith("rollback"):
-        spec = keep_equivalent_parts(whole_numbers(props["spec"]), running["Spec"])
+        spec = keep_equivalent_parts(labelled(props), running["Spec"])
         update_service(manager, name, spec, props.get("login", ""))
     else:
         update_spec(manager, f"/services/{name}", force_update)

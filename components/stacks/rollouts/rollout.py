@@ -16,8 +16,19 @@ from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Re
 from components.base.errors import CloudletError
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.units import whole_numbers
-from components.dynamic import Provider, echo, echo_once, plan_words, show, targeting
-from components.dynamic.props import DRIFT, UNSETTLED
+from components.dynamic import (
+    RUN_SECONDS,
+    Provider,
+    echo,
+    echo_once,
+    for_saved_plan,
+    lab_lock,
+    plan_words,
+    show,
+    targeting,
+)
+from components.dynamic.memo import cached
+from components.dynamic.props import DRIFT, PREVIEW, UNSETTLED
 from components.dynamic.recording import ServiceImage
 from components.handover import unfinished
 from components.handover.name_plan import becomes_job
@@ -66,11 +77,10 @@ from . import (
     rollout_plan,
     rollout_restarts,
     rollout_wait,
-    spec_numbers,
 )
 from .drain import Drain
 from .rollout_args import RolloutArgs, inputs_of
-from .rollout_changes import Resume, Running, Send, decide
+from .rollout_changes import Resume, Running, Send, decide, labelled
 from .rollout_props import (
     DRIFTED_KEYS,
     HANDOVER,
@@ -103,7 +113,6 @@ class RolloutProvider(Provider):
             )
         new_digest = rollout_changes.new_digest(_olds, news)
         inputs = rollout_restarts.checked(_olds, news)
-        inputs |= spec_numbers.rollout_inputs(_olds, news)
         inputs["spec_digest"] = _olds["spec_digest"] if new_digest is None else new_digest
 
         news = with_stand_ins(news)
@@ -127,25 +136,12 @@ class RolloutProvider(Provider):
             run_log.hide(news.get("known_secrets", ()))
         if not plan_words.is_for_plan():
             inputs.pop(KNOWN_SECRETS, None)
-        return CheckResult(inputs, [])
+        return CheckResult(for_saved_plan(inputs), [])
 
     def diff(self, _id: str, _olds: RolloutOutputs, _news: RolloutInputs) -> DiffResult:
-        """Compares a service's old and new inputs. An update counts as a change, because it stops
-        and reverts services without recording that in Pulumi's state."""
         diff = super().diff(_id, _olds, _news)
-        diff.changes = diff.changes or rollout_changes.is_new_attempt(_olds, _news)
-        if rollout_changes.is_first_spec(_olds, _news):
-            diff.changes = True
-            if not plan_words.is_for_plan():
-                echo_once(f"{_news['service']}: {FIRST_SPEC}")
-        if "hostname_ports" in _news and rollout_plan.gets_hostname_port(recorded_inputs(), _news):
-            diff.changes = True
-        diff.changes = rollout_plan.follows_update(_olds, _news) or diff.changes
-        if has_spec(_news) and (volumes := renewal.wanted(_news["spec"])):
-            echo_once(f"{_news['service']}: renewing {', '.join(volumes)}")
-            diff.changes = True
-        if not diff.changes and spec_numbers.is_in_doubt(_news):
-            diff.changes = rollout_drift.has_other_spec(_olds, _news)
+        if not targeting.is_refresh():
+            diff.changes = _is_due(_olds, _news) or diff.changes or _is_behind(_olds, _news)
         if diff.replaces:
             rollout_plan.replaced_inputs(_news["service"], recorded_inputs)
         return diff
@@ -158,7 +154,7 @@ class RolloutProvider(Provider):
         return without_names(self._reasons(olds, with_stand_ins(news)), names)
 
     def _reasons(self, olds: RolloutOutputs, news: RolloutInputs) -> Iterable[str]:
-        if "attempt" in news and news["attempt"] != olds.get("attempt"):
+        if rollout_changes.is_forced(news) and not targeting.is_refresh():
             return
         name, old, new = news["service"], olds["replicas"], news["replicas"]
         if old != new and min(old, new) >= 0 and not plan_words.is_for_plan():
@@ -181,45 +177,7 @@ class RolloutProvider(Provider):
         yield from rollout_plan.data_messages(olds, news)
 
     def create(self, props: RolloutInputs) -> CreateResult:
-        outs = _outputs_of(props)
-        with _deploying(props) as (manager, handover, trial):
-            spec = whole_numbers(props["spec"])
-            if not props["service_id"]:
-                # The docker provider cannot create a job.
-                outs["docker_id"] = _own_job(manager, spec, props.get("login", ""))
-            with handover.own_turn() as running:
-                changed = changed_keys(spec, running["Spec"])
-                was_running = bool(changed) and rollout_wait.was_healthy(manager, running, trial)
-                if was_running:
-                    words = rollout_drift.format_keys(changed)
-                    echo_once(f"{props['service']}: differs from its file in {words}; updating it")
-                rolls_back = was_running and rollout_wait.should_roll_back(
-                    manager, props, running, trial
-                )
-                ports = rollout_wait.choose_ports(
-                    manager, props, handover, trial, rolls_back=rolls_back
-                )
-                restarts = rollout_changes.changes_default_check(
-                    props, running["Spec"], is_in_doubt=spec_numbers.is_in_doubt(props)
-                )
-                if changed or restarts or renewal.wanted(spec):
-                    rolls_back &= _send(manager, props, spec, running, handover, restarts=restarts)
-                elif rollout_changes.needs_login(props, running):
-                    same = keep_equivalent_parts(spec, running["Spec"])
-                    update_service(manager, props["service"], same, props.get("login", ""))
-                else:
-                    # The service was taken over, or an earlier `up` was interrupted, or failed.
-                    rollout_wait.resume_update(manager, running, rolls_back=False)
-            rollout_wait.wait_or_roll_back(
-                manager,
-                props,
-                ports,
-                handover,
-                trial,
-                rolls_back=rolls_back,
-                was_running=was_running,
-            )
-        return CreateResult(props["service"], outs)
+        return CreateResult(props["service"], _roll_out(None, props))
 
     def read(self, id_: str, props: RolloutOutputs) -> ReadResult:
         try:
@@ -253,38 +211,7 @@ class RolloutProvider(Provider):
         return ReadResult(id_, {**known, "replicas": replicas})
 
     def update(self, _id: str, _olds: RolloutOutputs, _news: RolloutInputs) -> UpdateResult:
-        with _deploying(_news) as (manager, handover, trial):
-            job_id = _job_id(manager, _olds, _news)
-            with handover.own_turn() as service:
-                action = decide(_olds, _news, _observe(manager, _news, service, handover, trial))
-                may_end = bool(_news.get("may_end"))
-                was_running = may_end and rollout_wait.was_healthy(manager, service, trial)
-                ports = rollout_wait.choose_ports(
-                    manager, _news, handover, trial, _olds, rolls_back=action.rolls_back
-                )
-                if rollout_changes.is_first_spec(_olds, _news):
-                    spec = whole_numbers(_news["spec"])
-                    anonymous_volumes.refuse_upgrade(manager, service["Spec"], spec)
-                match action:
-                    case Send(spec=spec, restarts=restarts, rolls_back=rolls_back):
-                        rolls_back &= _send(
-                            manager, _news, spec, service, handover, restarts=restarts
-                        )
-                    case Resume(rolls_back=rolls_back):
-                        rollout_wait.resume_update(manager, service, rolls_back=rolls_back)
-            rollout_wait.wait_or_roll_back(
-                manager,
-                _news,
-                ports,
-                handover,
-                trial,
-                rolls_back=rolls_back,
-                was_running=was_running,
-            )
-        outs = {**_outputs_of(_news), "docker_id": job_id}
-        if isinstance(action, Resume) and not action.has_new_spec:
-            outs["spec"] = _olds.get("spec")
-        return UpdateResult(outs)
+        return UpdateResult(_roll_out(_olds, _news))
 
     def delete(self, _id: str, _props: RolloutOutputs) -> None:
         # The states of older releases have no ``Drain``, which would stop the tasks.
@@ -317,7 +244,6 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
             service=args.service,
             service_id=args.service_id,
             access=args.access,
-            spec=inputs["spec"],
             claims=args.claims,
             predecessors=args.predecessors,
             opts=pulumi.ResourceOptions.merge(opts, args.moved(DeployedDrain, drain_name)),
@@ -335,6 +261,68 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
         )
         super().__init__(RolloutProvider(), name, inputs, opts)
         self.running_id = self.docker_id if args.job else self.service_id
+
+
+def _is_due(olds: RolloutOutputs, news: RolloutInputs) -> bool:
+    """Returns whether this run has work for a service whose definition may be unchanged."""
+    name = news["service"]
+    if (is_first := rollout_changes.is_first_spec(olds, news)) and not plan_words.is_for_plan():
+        echo_once(f"{name}: {FIRST_SPEC}")
+    if volumes := has_spec(news) and renewal.wanted(news["spec"]):
+        echo_once(f"{name}: renewing {', '.join(volumes)}")
+    return (
+        rollout_plan.follows_update(olds, news)
+        or rollout_changes.is_forced(news)
+        or rollout_changes.is_in_update(news)
+        or ("hostname_ports" in news and rollout_plan.gets_hostname_port(recorded_inputs(), news))
+        or is_first
+        or bool(volumes)
+    )
+
+
+def _is_behind(olds: RolloutOutputs, news: RolloutInputs) -> bool:
+    """Returns whether the state lacks the spec that was sent last. A preview reaches no phone, and
+    only a refresh makes Pulumi create a missing service again. Raises PhoneError."""
+
+    def read() -> dict[str, ServiceObject]:
+        with manager_of(news) as manager:
+            return {service["Spec"]["Name"]: service for service in manager.get("/services")}
+
+    if news.get(PREVIEW) is not False:
+        return False
+    service = cached(("services", news["swarm_id"]), read, RUN_SECONDS).get(news["service"])
+    return service is not None and rollout_changes.has_unrecorded_spec(olds, service)
+
+
+def _roll_out(olds: RolloutOutputs | None, news: RolloutInputs) -> dict[str, Any]:
+    """Does what :func:`decide` says, and waits for the tasks. Returns the outputs."""
+    with _deploying(news) as (manager, handover, trial):
+        outs = {**_outputs_of(news), "docker_id": _job_id(manager, olds, news)}
+        with handover.own_turn() as service:
+            running = _observe(manager, olds, news, service, trial)
+            action = decide(olds, news, running)
+            ports = rollout_wait.choose_ports(
+                manager, news, handover, trial, olds, rolls_back=action.rolls_back
+            )
+            if olds and rollout_changes.is_first_spec(olds, news):
+                anonymous_volumes.refuse_upgrade(manager, service["Spec"], labelled(news))
+            match action:
+                case Send(spec=spec, restarts=restarts, rolls_back=rolls_back):
+                    rolls_back &= _send(manager, news, spec, service, handover, restarts=restarts)
+                case Resume(rolls_back=rolls_back):
+                    rollout_wait.resume_update(manager, service, rolls_back=rolls_back)
+                    if olds and not action.has_new_spec:
+                        outs["spec"] = olds.get("spec")
+        rollout_wait.wait_or_roll_back(
+            manager,
+            news,
+            ports,
+            handover,
+            trial,
+            rolls_back=rolls_back,
+            was_running=running.was_healthy,
+        )
+    return outs
 
 
 @contextmanager
@@ -386,38 +374,46 @@ def _undo_files(props: RolloutInputs, site: Site) -> None:
 
 
 def _outputs_of(props: RolloutInputs) -> dict[str, Any]:
-    outputs = {key: value for key, value in props.items() if key not in (CLAIMS, HANDOVER, TRIAL)}
-    if attempt := trial_of(props).get("attempt"):
-        outputs["trial_attempt"] = attempt
+    dropped = (CLAIMS, HANDOVER, TRIAL, PREVIEW)
+    outputs = {key: value for key, value in props.items() if key not in dropped}
+    if rollout_changes.is_forced(props):
+        outputs["attempt"] = lab_lock.new_id()
     return outputs
 
 
-def _job_id(manager: Engine, olds: RolloutOutputs, news: RolloutInputs) -> str:
-    """Returns the id of a job, or "" for a service."""
-    is_edited = olds["spec_digest"] != news["spec_digest"]
-    if news.get("job") and (is_edited or rollout_changes.is_forced(news)):
-        # A run that was to make it a service may have deleted it.
-        return _own_job(manager, whole_numbers(news["spec"]), news.get("login", ""))
-    return olds.get("docker_id", "")
+def _job_id(manager: Engine, olds: RolloutOutputs | None, news: RolloutInputs) -> str:
+    """Returns the id of a job, or "" for a service. The docker provider cannot create a job."""
+    if not news.get("job"):
+        return ""
+    # A run that was to make it a service may have deleted it.
+    if olds and olds["spec_digest"] == news["spec_digest"] and not rollout_changes.is_forced(news):
+        return olds.get("docker_id", "")
+    return _own_job(manager, labelled(news), news.get("login", ""))
 
 
 def _observe(
     manager: Engine,
-    props: RolloutInputs,
+    olds: RolloutOutputs | None,
+    news: RolloutInputs,
     service: ServiceObject,
-    handover: ServiceHandover,
     trial: Trial | None,
 ) -> Running:
-    has_completed = rollout_changes.is_forced(props) and one_time.has_completed(
-        service["Spec"], manager.get("/tasks", filters={"service": [props["service"]]})
+    name, changed = news["service"], changed_keys(labelled(news), service["Spec"])
+    needs_health = news.get("may_end") if olds else changed
+    was_healthy = bool(needs_health) and rollout_wait.was_healthy(manager, service, trial)
+    if was_healthy and not olds:
+        words = rollout_drift.format_keys(changed)
+        echo_once(f"{name}: differs from its file in {words}; updating it")
+    has_completed = rollout_changes.is_forced(news) and one_time.has_completed(
+        service["Spec"], manager.get("/tasks", filters={"service": [name]})
     )
     return Running(
         service=service,
-        can_roll_back=rollout_wait.should_roll_back(manager, props, service, trial),
+        can_roll_back=bool(olds or was_healthy)
+        and rollout_wait.should_roll_back(manager, news, service, trial),
+        was_healthy=was_healthy,
         has_completed=has_completed,
-        was_stopped=handover.was_stopped,
-        is_in_doubt=spec_numbers.is_in_doubt(props),
-        is_renewed=bool(renewal.wanted(props["spec"])),
+        is_renewed=bool(renewal.wanted(news["spec"])),
     )
 
 

@@ -5,12 +5,11 @@ from dataclasses import dataclass, field
 from typing import Any
 
 import pulumi
-from pulumi.output import UNKNOWN
 
 from components.compose import Service
 from components.compose.model import ENDLESS
 from components.compose.units import SECOND
-from components.dynamic import lab_lock
+from components.dynamic.props import PREVIEW
 from components.handover.claims import Claims
 from components.handover.service_plan import CLAIMS
 from components.handover.services import HandoverProps
@@ -151,6 +150,7 @@ def _required_inputs(args: RolloutArgs) -> dict[str, Any]:
         "takes_back": args.rolls_back,
         "until_done": args.until_done,
         "docker_id": None,
+        PREVIEW: pulumi.runtime.is_dry_run(),
         **args.access.to_inputs(),
     }
 
@@ -178,7 +178,6 @@ def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
         inputs["may_end"] = "yes"
     if args.handover is not None:
         inputs[HANDOVER] = args.handover
-        inputs["attempt"] = args.handover.apply(_attempt_if_forced)
     if args.trial is not None:
         inputs[TRIAL] = args.trial
     if args.storage is not None:
@@ -190,13 +189,6 @@ def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
     if args.late_texts:
         inputs[LATE_TEXTS] = pulumi.Output.secret(args.late_texts)
     return inputs
-
-
-def _attempt_if_forced(handover: HandoverProps | None) -> Any:
-    if not (handover and handover.get("is_forced")):
-        return None
-    # A saved plan allows any value for an unknown input.
-    return UNKNOWN if pulumi.runtime.is_dry_run() else lab_lock.new_id()
 
 
 def _derived_from_secrets(args: RolloutArgs) -> list[str]:

@@ -1,20 +1,25 @@
-"""Decides from a rollout's old and new inputs what it must send. Does no I/O."""
+"""Decides from a rollout's old and new inputs what it must send. Does no I/O.
+
+Pulumi saves a rollout's inputs only when it has succeeded. If the edit of a killed or failed one is
+taken back, the rollout seems unchanged. So each spec says in a label which inputs it is from.
+"""
 
 from collections.abc import Mapping
-from copy import deepcopy
 from dataclasses import dataclass
 from typing import Any
 
-from components.compose.identifiers import ROLLED_BACK_LABEL
+from components.compose.identifiers import ROLLED_BACK_LABEL, SENT_LABEL
 from components.compose.units import whole_numbers
 from components.dynamic.props import DRIFT
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
+from components.services import holds
 from components.services.readiness.convergence import is_kept_ended
+from components.services.sending import replicas_of
 from components.services.specs import one_time
 from components.services.specs.drift import changed_keys, differ_in_default_check, moved_proxy
 from components.services.specs.fingerprints import digest_at
 
-from . import rollout_restarts
+from . import rollout_drift, rollout_restarts
 from .rollout_props import HANDOVER, RolloutInputs, RolloutOutputs, has_spec, trial_of
 
 
@@ -25,12 +30,10 @@ class Running:
     service: ServiceObject
     can_roll_back: bool = False
     """Whether its present version may return if a new one fails."""
+    was_healthy: bool = False
+    """Whether that version ran well. Needed only without a last rollout, or if tasks may end."""
     has_completed: bool = False
     """Whether its tasks have completed, as a migration's do. Needed only for a forced rollout."""
-    was_stopped: bool = False
-    """Whether a handover has stopped it."""
-    is_in_doubt: bool = False
-    """Whether an unfinished run may have sent it a spec that the state lacks."""
     is_renewed: bool = False
     """Whether this run renews its anonymous volumes."""
 
@@ -53,25 +56,70 @@ class Resume:
     rolls_back: bool
 
 
-def decide(old: RolloutOutputs, new: RolloutInputs, running: Running) -> Send | Resume:
-    """Returns the action for a rollout whose last outputs are ``old``."""
-    spec, present = whole_numbers(new["spec"]), running.service["Spec"]
-    rolls_back = running.can_roll_back and is_new_version(old, new)
-    restarts = rollout_restarts.is_due(old, new) or changes_default_check(
-        new, present, is_in_doubt=running.is_in_doubt
-    )
+def decide(old: RolloutOutputs | None, new: RolloutInputs, running: Running) -> Send | Resume:
+    """Returns the action for a rollout whose last outputs are ``old``, if it has any."""
+    spec, present = labelled(new), running.service["Spec"]
+    restarts = _changes_default_check(new, present)
+    if old is None:
+        # The service is new or taken over, or its first rollout has failed or was interrupted.
+        is_new = running.was_healthy and bool(changed_keys(spec, present))
+        has_login, is_edited = _needs_login(new, running.service), False
+    else:
+        is_new, is_edited = is_new_version(old, new), old["spec_digest"] != new["spec_digest"]
+        has_login = new.get("login", "") != old.get("login", "")
+        restarts |= rollout_restarts.is_due(old, new)
+    rolls_back = running.can_roll_back and is_new
     # The spec shows none of these.
-    must_send = restarts or running.is_renewed or new.get("login", "") != old.get("login", "")
-    if not must_send and _stays_ended(old, new, running):
-        spec = deepcopy(spec)
+    must_send = restarts or running.is_renewed or has_login
+    if old and not must_send and _stays_ended(old, new, running):
         one_time.mark_ended(spec)
 
-    applies_spec = _applies_spec(old, new, running)
+    applies_spec = old is None or must_send or _applies_spec(old, new, running.service)
     if applies_spec and (must_send or changed_keys(spec, present)):
         return Send(spec=spec, restarts=restarts, rolls_back=rolls_back)
     # Unless the file has changed, Swarm's previous spec is from an older update.
-    is_edited = old["spec_digest"] != new["spec_digest"]
     return Resume(has_new_spec=applies_spec, rolls_back=rolls_back and is_edited)
+
+
+def labelled(props: RolloutInputs) -> ServiceSpec:
+    """Returns the spec to send."""
+    spec = whole_numbers(props["spec"])
+    spec["Labels"] = spec.get("Labels", {}) | {SENT_LABEL: _label(props)}
+    return spec
+
+
+def has_unrecorded_spec(old: RolloutOutputs, service: ServiceObject) -> bool:
+    """Returns whether a rollout that has not succeeded has left its spec on the service. The label
+    alone may be outdated, because a new definition with the same spec is not sent."""
+    running = service["Spec"]
+    if _label_of(running) in ("", _label(old)) or is_kept_ended(service):
+        return False
+    return (
+        bool(rollout_drift.drifted_keys(old, running))
+        or replicas_of(service) != old["replicas"]
+        or (
+            "spec" in old
+            and _has_other_form(old, running)
+            and differ_in_default_check(old["spec"], running)
+        )
+    )
+
+
+def _label(props: RolloutInputs | RolloutOutputs) -> str:
+    # The digest ignores the other two.
+    return f"{props['spec_digest']} {props['replicas']:.0f} {_form(props)}"
+
+
+def _form(props: RolloutInputs | RolloutOutputs) -> str:
+    return "compose" if "storage" in props else "file"
+
+
+def _label_of(running: ServiceSpec) -> str:
+    return (running.get("Labels") or {}).get(SENT_LABEL, "")
+
+
+def _has_other_form(props: RolloutInputs | RolloutOutputs, running: ServiceSpec) -> bool:
+    return _label_of(running).rpartition(" ")[2] not in ("", _form(props))
 
 
 def new_digest(olds: Mapping[str, Any], news: RolloutInputs) -> str | None:
@@ -94,7 +142,7 @@ def has_other_definition(replaced: Mapping[str, Any], news: RolloutInputs) -> bo
     return "file_digest" in replaced and replaced["file_digest"] != news["file_digest"]
 
 
-def needs_login(props: RolloutInputs, running: ServiceObject) -> bool:
+def _needs_login(props: RolloutInputs, running: ServiceObject) -> bool:
     """Returns whether a service that is taken over gets the registry login again. Swarm does not
     show the one that it has, which may be revoked. A job or a completed task must not run again."""
     is_job = not props["service_id"]
@@ -112,11 +160,11 @@ def is_new_version(olds: RolloutOutputs, news: RolloutInputs) -> bool:
     return olds["spec"]["TaskTemplate"] != news["spec"]["TaskTemplate"]
 
 
-def changes_default_check(news: RolloutInputs, running: ServiceSpec, *, is_in_doubt: bool) -> bool:
-    """Returns whether the stack has changed between ``file:`` and ``compose:``, or may have in an
+def _changes_default_check(new: RolloutInputs, running: ServiceSpec) -> bool:
+    """Returns whether the stack has changed between ``file:`` and ``compose:``, perhaps in an
     unfinished run. Only under ``compose:`` does an unhealthy container keep running."""
-    is_converted = news.get(HANDOVER, {}).get("is_converted") or is_in_doubt
-    return is_converted and differ_in_default_check(news["spec"], running)
+    is_converted = new.get(HANDOVER, {}).get("is_converted") or _has_other_form(new, running)
+    return is_converted and differ_in_default_check(new["spec"], running)
 
 
 def is_forced(news: RolloutInputs) -> bool:
@@ -124,29 +172,23 @@ def is_forced(news: RolloutInputs) -> bool:
     return bool(news.get(HANDOVER, {}).get("is_forced"))
 
 
-def is_new_attempt(olds: RolloutOutputs, news: RolloutInputs) -> bool:
-    """Returns whether an update or a handover may have stopped or changed the service. This is
-    false in a Pulumi refresh, which passes the inputs from its state as ``news``."""
-    attempts = {"attempt": news.get("attempt"), "trial_attempt": trial_of(news).get("attempt")}
-    return any(value and value != olds.get(key) for key, value in attempts.items())
+def is_in_update(news: RolloutInputs) -> bool:
+    """Returns whether this run's update or an earlier command stops or changes the service."""
+    return bool(trial_of(news).get("is_forced"))
 
 
-def _applies_spec(old: RolloutOutputs, new: RolloutInputs, running: Running) -> bool:
+def _applies_spec(old: RolloutOutputs, new: RolloutInputs, service: ServiceObject) -> bool:
     """Returns whether an update makes the service match its spec. Otherwise it only waits for the
     tasks, as after a restore or a change of the managers."""
-    if running.is_renewed or running.was_stopped or is_first_spec(old, new):
+    if any(old.get(key) != new.get(key) for key in ("spec_digest", "replicas", DRIFT)):
         return True
-    if any(old.get(key) != new.get(key) for key in ("spec_digest", "replicas", "login", DRIFT)):
+    if is_forced(new) or is_first_spec(old, new) or has_unrecorded_spec(old, service):
         return True
-    if rollout_restarts.is_due(old, new) or is_forced(new):
+    labels = service["Spec"].get("Labels", {})
+    if holds.HANDOVER_RECORD in labels:
         return True
-    has_ended = is_kept_ended(running.service)
-    if running.is_in_doubt and not has_ended:
-        return True
-    if "attempt" not in trial_of(new):
-        return False
-    # An update changes services behind Pulumi's back. A completed one must not run again.
-    return not has_ended or ROLLED_BACK_LABEL in running.service["Spec"].get("Labels", {})
+    # A completed service must not run again.
+    return is_in_update(new) and (not is_kept_ended(service) or ROLLED_BACK_LABEL in labels)
 
 
 def _stays_ended(old: RolloutOutputs, new: RolloutInputs, running: Running) -> bool:
@@ -156,7 +198,7 @@ def _stays_ended(old: RolloutOutputs, new: RolloutInputs, running: Running) -> b
     if not has_ended or "spec" not in old or not is_forced(new):
         return False
     spec, present = whole_numbers(new["spec"]), running.service["Spec"]
-    if "attempt" in trial_of(new) or "Replicated" not in spec["Mode"]:
+    if is_in_update(new) or "Replicated" not in spec["Mode"]:
         return False
     # A stop takes the service's replicas and ports, and adds labels.
     differences = {*changed_keys(spec, present)} - {"deploy.mode", "ports", "deploy.labels"}

@@ -4,12 +4,8 @@ from collections.abc import Iterable
 
 from components.compose.units import whole_numbers
 from components.dynamic.props import DRIFT
-from components.remote.engine_api import suppress_status
-from components.remote.swarm_api import inspect_service, manager_of
 from components.remote.swarm_objects import ServiceSpec
-from components.services.readiness.convergence import is_kept_ended
-from components.services.sending import replicas_of
-from components.services.specs.drift import changed_keys, differ_in_default_check
+from components.services.specs.drift import changed_keys
 
 from .rollout_props import DRIFTED_KEYS, RolloutInputs, RolloutOutputs, has_spec
 
@@ -18,20 +14,6 @@ def drifted_keys(props: RolloutOutputs, running: ServiceSpec) -> list[str]:
     """Returns a service's compose keys that changed outside of cloudlet, except ``replicas``."""
     keys = changed_keys(whole_numbers(props["spec"]), running) if "spec" in props else []
     return [key for key in keys if key != "deploy.mode"]
-
-
-def has_other_spec(olds: RolloutOutputs, news: RolloutInputs) -> bool:
-    """Asks the swarm whether a service differs from its last successful rollout. A service that is
-    missing does not; only a refresh makes Pulumi create it again. Raises PhoneError."""
-    with manager_of(news) as manager, suppress_status(404):
-        service = inspect_service(manager, news["service"])
-        running = service["Spec"]
-        return not is_kept_ended(service) and (
-            bool(drifted_keys(olds, running))
-            or replicas_of(service) != olds["replicas"]
-            or ("spec" in olds and differ_in_default_check(olds["spec"], running))
-        )
-    return False
 
 
 def plan_lines(olds: RolloutOutputs, news: RolloutInputs) -> Iterable[str]:

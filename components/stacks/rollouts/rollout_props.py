@@ -36,7 +36,7 @@ class _CommonProps(SwarmProps):
     may_end: NotRequired[str]
     job: NotRequired[str]
     later_names: NotRequired[list[str]]
-    attempt: NotRequired[str]  # differs in each run whose handovers must roll it out
+    storage: NotRequired[dict[str, Any]]  # only under `compose:`
 
 
 class RolloutInputs(_CommonProps):
@@ -55,7 +55,6 @@ class RolloutInputs(_CommonProps):
     trial: NotRequired[TrialProps]
     backed_up: NotRequired[list[str]]
     needs: NotRequired[list[str]]
-    storage: NotRequired[dict[str, Any]]
     image_volumes: NotRequired[dict[str, Any]]
     built: NotRequired[bool]
     image_name: NotRequired[str]
@@ -71,7 +70,7 @@ class RolloutOutputs(_CommonProps):
     parts: NotRequired[dict[str, str]]
     file_digest: NotRequired[str]
     docker_id: NotRequired[str]  # of a job
-    trial_attempt: NotRequired[str]
+    attempt: NotRequired[str]  # see ``handover/service_plan.py``
     drift: NotRequired[str]
     drifted_keys: NotRequired[list[str]]
     unsettled: NotRequired[bool]  # the swarm was restored, so its tasks may not run yet

@@ -12,7 +12,7 @@ from components.remote.ssh import Host, PhoneError
 from components.services.stopping import drain
 from components.storage.volumes.consent import Consent
 
-from . import downgrade_holds, downgrade_inputs, version_messages
+from . import downgrade_inputs, version_messages
 from .image_records import LabRecords, SwarmView, view_of
 from .version_model import PlannedService, Risk, Unverified, VersionVerdict
 
@@ -69,22 +69,16 @@ class DowngradeCheck:
         records.expect(starting or ())
         return []
 
-    def prepare_start(
-        self, spec: StackSpec, planned: Sequence[PlannedService], handed_over: Collection[str] = ()
-    ) -> list[str]:
+    def stop_removed(self, spec: StackSpec, handed_over: Collection[str] = ()) -> list[str]:
         """Stops the services that were removed from the compose files but still use the stack's
         volumes, and returns their names. These are the ones that the state does not show, because
-        a handover stops those that are ``handed_over``. Also restarts the services that were
-        stopped to prevent an image downgrade, or by a killed renewal. Call it before the stack's
-        rollout, and only if the stack was admitted. Raises PhoneError."""
-        specs = self.view.specs
-        removed = downgrade_inputs.predecessors(spec, specs, {*self.declared, *handed_over})
+        a handover stops those that are ``handed_over``. Call it before the stack's rollout, and
+        only if the stack has passed its checks. Raises PhoneError."""
+        known = {*self.declared, *handed_over}
+        removed = downgrade_inputs.predecessors(spec, self.view.specs, known)
         for service in removed:
             with self._manager() as manager:
                 drain(manager, service)
-        for service in downgrade_holds.admitted(planned, specs):
-            with self._manager() as manager:
-                downgrade_holds.release(manager, service)
         return removed
 
     def verdict(self, planned: Sequence[PlannedService]) -> VersionVerdict:

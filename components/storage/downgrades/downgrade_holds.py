@@ -4,25 +4,21 @@ The downgrade check of `up` covers the services that it deploys. But Swarm also 
 services once a node is labelled as storing their volume, or a swarm is restored from a backup.
 """
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
 from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host
-from components.remote.swarm_api import inspect_service, update_spec
-from components.remote.swarm_objects import ServiceSpec
-from components.services import holds, missed_stops, task_history
+from components.remote.swarm_api import update_spec
+from components.services import holds, missed_stops
 from components.services.holds import Hold
 from components.storage.volumes import in_swarm
 
 from . import image_records
-from .image_history import is_same_image
 from .version_messages import describe_held_service
-from .version_model import Downgrade, PlannedService
-
-_ENDED_BY_DATA_CHECK = (Hold.NEWER_DATA, Hold.RENEWAL)
+from .version_model import Downgrade
 
 
 def before_labels(
@@ -54,36 +50,11 @@ def hold_older(
 
 
 def hold(manager: Engine, findings: Iterable[Downgrade], echo: Callable[[str], None]) -> None:
-    """Scales services whose image is too old for their data to zero replicas, until :func:`release`
-    is called or `up` changes their image."""
+    """Scales services whose image is too old for their data to zero replicas, until their stack
+    passes the check of an `up`."""
     for finding in findings:
         change = partial(holds.begin, hold=Hold.NEWER_DATA)
         update_spec(manager, f"/services/{finding.service}", change)
         missed_stops.repeat(manager, finding.service)
         reason = describe_held_service(finding)
         echo(f"{reason}, so it stays stopped until `{hint('up')}` deploys a version")
-
-
-def admitted(planned: Iterable[PlannedService], specs: Collection[ServiceSpec]) -> list[str]:
-    """Returns the services stopped by :func:`hold` or a renewal whose spec already has the planned
-    image. Does no I/O."""
-    images = {
-        spec["Name"]: spec["TaskTemplate"]["ContainerSpec"]["Image"]
-        for spec in specs
-        if any(reason in _ENDED_BY_DATA_CHECK for reason in holds.of(spec))
-    }
-    held = (service for service in planned if service.service in images)
-    return [
-        service.service for service in held if is_same_image(images[service.service], service.image)
-    ]
-
-
-def release(manager: Engine, service: str) -> None:
-    """Starts an :func:`admitted` service, unless a different command holds it, too."""
-
-    def change(spec: ServiceSpec) -> None:
-        for reason in _ENDED_BY_DATA_CHECK:
-            holds.end(spec, reason)
-
-    task_history.clear_before_start(manager, inspect_service(manager, service)["Spec"])
-    update_spec(manager, f"/services/{service}", change)

@@ -10,12 +10,11 @@ from threading import Lock
 
 from components.base.errors import CloudletError
 from components.compose import StackSpec
-from components.compose.identifiers import ROLLED_BACK_LABEL
 from components.project import run_options
 from components.project.hints import hint
 from components.project.run_options import RunOptions
 from components.remote.ssh import Host, PhoneError
-from components.services.holds import Hold
+from components.services import holds
 from components.storage.downgrades import downgrade_inputs, version_messages
 from components.storage.downgrades.downgrade_check import DowngradeCheck, Ruling, rule
 from components.storage.downgrades.image_history import OTHER_DATA, is_same_image
@@ -100,15 +99,13 @@ class DataCheck:
                 ruling=replace(ruling, warnings=[*ruling.warnings, *warnings]),
                 trial=trial,
                 hosts=self._site.hosts.values(),
-                forced={*self._left_by_updates(spec), *(trial.awaited if trial else ())},
+                forced={*self._awaiting_rollouts(), *(trial.awaited if trial else ())},
             )
 
-    def prepare_start(
-        self, spec: StackSpec, planned: Sequence[PlannedService], handed_over: Collection[str]
-    ) -> list[str]:
-        """See :meth:`DowngradeCheck.prepare_start`."""
+    def stop_removed(self, spec: StackSpec, handed_over: Collection[str]) -> list[str]:
+        """See :meth:`DowngradeCheck.stop_removed`."""
         with self._mutex:
-            return self._versions.prepare_start(spec, planned, handed_over)
+            return self._versions.stop_removed(spec, handed_over)
 
     def end_unfinished(self, stack: str) -> bool:
         """Ends the stack's unfinished update, for which this run has no rollouts. Returns whether
@@ -293,15 +290,8 @@ class DataCheck:
 
         return [service for service in planned if service.image and not has_run(service)]
 
-    def _left_by_updates(self, spec: StackSpec) -> list[str]:
-        """Returns the stack's services that an update has changed without Pulumi."""
-        declared = downgrade_inputs.declared([spec])
-        return [
-            service["Name"]
-            for service in self._versions.view.specs
-            if service["Name"] in declared
-            if {ROLLED_BACK_LABEL, Hold.UPDATE} & {*(service.get("Labels") or ())}
-        ]
+    def _awaiting_rollouts(self) -> list[str]:
+        return [spec["Name"] for spec in self._versions.view.specs if holds.awaits_rollout(spec)]
 
 
 def _without(verdict: VersionVerdict, *kinds: type) -> VersionVerdict:

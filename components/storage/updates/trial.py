@@ -30,7 +30,7 @@ _POLL_SECONDS = 0.2
 class TrialProps(TypedDict, total=False):
     """A rollout's part in the updates of this `up`."""
 
-    attempt: str  # differs in each run that must roll the service out, even if it is unchanged
+    is_forced: bool  # whether the service must be rolled out, even if it is unchanged
     plan: str  # the stack's TrialPlan, if it has one
     logins: dict[str, str]
     hosts: list[dict[str, Any]]  # with `--target`, Pulumi skips the resources that know them

@@ -50,6 +50,11 @@ REASONS = (
         why="the next `up` finds what a killed one has made",
     ),
     Reason(
+        path=r"service\.Spec\.Labels\.cloudlet\.sent",
+        docker=ABSENT,
+        why="the next `up` finds the spec that a killed one has sent",
+    ),
+    Reason(
         path=r"service\.Spec\.Labels\.cloudlet\.leaves-volume",
         docker=ABSENT,
         ours="yes",

@@ -4,7 +4,8 @@ from copy import deepcopy
 
 import pytest
 
-from components.compose.identifiers import ROLLED_BACK_LABEL
+from components.compose.identifiers import ROLLED_BACK_LABEL, SENT_LABEL
+from components.services.holds import HANDOVER_RECORD
 from components.services.specs import one_time
 from components.stacks.rollouts.rollout_changes import Resume, Running, Send, decide
 from components.stacks.rollouts.rollout_restarts import MARK
@@ -29,6 +30,10 @@ def ended(labels=(), **changes):
     return made
 
 
+def marked(made, labels):
+    return made | {"Labels": made["Labels"] | labels}
+
+
 def send(sent=None, *, restarts=False, rolls_back=False):
     return Send(spec=sent or spec(), restarts=restarts, rolls_back=rolls_back)
 
@@ -37,7 +42,9 @@ LAST = {"spec": spec(), "spec_digest": "1", "replicas": 1}
 EDITED = {"spec": spec("web:2"), "spec_digest": "2"}
 FORCED = {"handover": {"is_forced": True}}
 NEW_NETWORK = {"spec": spec(network="b"), **FORCED}
-IN_TRIAL = {"trial": {"attempt": "x"}}
+IN_TRIAL = {"trial": {"is_forced": True}}
+HANDED_OVER = {HANDOVER_RECORD: "{}"}
+OTHER = {SENT_LABEL: "2 1 file"}
 WAIT = Resume(has_new_spec=False, rolls_back=False)
 HAS_IT = Resume(has_new_spec=True, rolls_back=False)
 
@@ -60,9 +67,15 @@ ROWS = {
     "a new login": ({}, {"login": "new"}, spec(), {}, send()),
     "a changed dependency": ({}, {MARK: "2"}, spec(), {}, send(restarts=True)),
     "renewed volumes": ({}, {}, spec(), {"is_renewed": True}, send()),
-    "stopped by a handover": ({}, {}, spec(replicas=0), {"was_stopped": True}, send()),
-    "an unfinished run's spec": ({}, {}, spec("web:2"), {"is_in_doubt": True}, send()),
-    "a completed task after an unfinished run": ({}, {}, ended(), {"is_in_doubt": True}, WAIT),
+    "stopped by a handover": ({}, {}, marked(spec(replicas=0), HANDED_OVER), {}, send()),
+    "an unfinished run's spec": ({}, {}, marked(spec("web:2"), OTHER), {}, send()),
+    "an unfinished run's replicas": ({}, {}, marked(spec(replicas=2), OTHER), {}, send()),
+    "an outdated label": ({}, {}, marked(spec(), OTHER), {}, WAIT),
+    "a manual change of what was sent": (
+        *({}, {}, marked(spec("own"), {SENT_LABEL: "1 1 file"}), {}),
+        WAIT,
+    ),
+    "a completed task after an unfinished run": ({}, {}, ended(OTHER), {}, WAIT),
     "stopped by an update": ({}, IN_TRIAL, spec(replicas=0), {}, send()),
     "a completed task in an update": ({}, IN_TRIAL, ended(), {}, WAIT),
     "a completed task that was rolled back": (
@@ -85,15 +98,38 @@ ROWS = {
 }
 
 
+def without_label(action):
+    if isinstance(action, Send):
+        assert action.spec["Labels"].pop(SENT_LABEL)
+    return action
+
+
 @pytest.mark.parametrize(("old", "new", "runs", "facts", "action"), ROWS.values(), ids=ROWS)
 def test_an_update_does_no_more_than_its_cause_needs(old, new, runs, facts, action):
     running = Running(service={"Spec": runs}, **{"can_roll_back": True, **facts})
     given = (LAST | old, LAST | new, running)
     before = deepcopy(given)
-    assert decide(*given) == action
+    assert without_label(decide(*given)) == action
     assert given == before
 
 
 def test_a_service_of_the_first_release_always_gets_its_spec():
     old = {"spec_digest": "1", "replicas": 1}
-    assert decide(old, LAST, Running(service={"Spec": spec(Init=True)})) == send()
+    assert without_label(decide(old, LAST, Running(service={"Spec": spec(Init=True)}))) == send()
+
+
+@pytest.mark.parametrize(
+    ("new", "runs", "facts", "action"),
+    [
+        ({}, spec("none", replicas=0), {}, send()),
+        ({}, spec("web:0"), {"was_healthy": True}, send(rolls_back=True)),
+        ({}, spec(), {}, HAS_IT),
+        ({"login": "new"}, spec(), {}, send()),
+    ],
+)
+def test_a_first_rollout_sends_what_is_missing_and_returns_only_to_what_ran(
+    new, runs, facts, action
+):
+    running = Running(service={"Spec": runs}, can_roll_back=True, **facts)
+    decided = without_label(decide(None, LAST | {"service_id": "id"} | new, running))
+    assert decided == action

@@ -68,13 +68,13 @@ def seen(monkeypatch):
         found.starting[spec.name] = [it.service for it in planned if it.image]
         return Decision(ruling=found.rulings.get(spec.name, Ruling()))
 
-    def prepare_start(_self, spec, _planned, _handed_over):
+    def stop_removed(_self, spec, _handed_over):
         found.prepared.append(spec.name)
         return []
 
     monkeypatch.setattr(Recorder, "new_resource", new_resource)
     monkeypatch.setattr(DataCheck, "check", check)
-    monkeypatch.setattr(DowngradeCheck, "prepare_start", prepare_start)
+    monkeypatch.setattr(DowngradeCheck, "stop_removed", stop_removed)
     return found
 
 
@@ -187,7 +187,8 @@ def test_a_stack_gets_no_service_until_its_import_has_ended(real, monkeypatch):
     with pytest.raises(pulumi.RunError, match=r"has not deployed a, .*\nthe connection broke"):
         run(partial(program, with_folder))
     assert ({"a-web", "a-db", "b-db"} & {*real.names}) == {"b-db"}
-    assert logged == [("a gets ./data", pulumi.get_stack())]
+    assert logged[0] == ("a gets ./data", pulumi.get_stack())
+    assert "a is held back" in logged[1][0]
 
 
 def test_no_import_begins_for_a_stack_that_the_version_check_stops(real, monkeypatch):

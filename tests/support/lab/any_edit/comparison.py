@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from copy import deepcopy
 from typing import Any
 
-from components.compose.identifiers import RUN_LABEL, VOLUME_LABEL
+from components.compose.identifiers import RUN_LABEL, SENT_LABEL, VOLUME_LABEL
 from components.services.specs.docker_spec import OWN_HOST
 from tests.support.lab import parity
 
@@ -36,7 +36,11 @@ def objects(lists: Mapping[str, Any]) -> Objects:
         found[kind, f"{name} (a second one)" if (kind, name) in found else name] = value
 
     for service in lists["services"]:
-        spec = service["Spec"]
+        # A new definition with the same spec is not sent, and leaves the old label.
+        labels = {
+            key: it for key, it in service["Spec"].get("Labels", {}).items() if key != SENT_LABEL
+        }
+        spec = service["Spec"] | {"Labels": labels}
         add("service", spec["Name"], spec | {"TaskTemplate": _task(spec["TaskTemplate"], names)})
     for network in lists["networks"]:
         if network["Scope"] == "swarm" and not network.get("Ingress"):

@@ -28,7 +28,7 @@ from components.remote.ssh import (
 )
 from components.services import jobs
 from components.services.specs.docker_spec import constraints_of
-from components.stacks.rollouts.rollout_changes import Running, Send, decide
+from components.stacks.rollouts.rollout_changes import Running, Send, decide, labelled
 from components.state.raw import dynamic
 from components.state.saved_state import UnreadableStateError
 from components.storage.folders.kept_files import Receipt
@@ -461,6 +461,7 @@ def with_stopped_stack(world, monkeypatch, spec):
     for name, service in services.items():
         stack = service["Spec"]["Labels"][NAMESPACE_LABEL]
         props = {"service": name, "spec": deepcopy(service["Spec"]), "spec_digest": "1"}
+        props["replicas"] = 1
         world.backup.state["deployment"]["resources"] += [
             {"urn": name, "type": dynamic("Rollout"), "inputs": props, "outputs": {**props}},
             {
@@ -490,5 +491,5 @@ def test_start_right_after_the_restore_starts_it(world, monkeypatch, tmp_path, w
     saved = {it["urn"]: it for it in world.state["deployment"]["resources"]}
     old, new = saved["app_web"]["outputs"], saved["app_web"]["inputs"]
     running = Running(service=services["app_web"] | {"Spec": world.docker.sent[0][1]})
-    assert decide(old, new, running) == Send(spec=new["spec"], restarts=False, rolls_back=False)
+    assert decide(old, new, running) == Send(spec=labelled(new), restarts=False, rolls_back=False)
     assert DRIFT not in saved["app_2_web"]["outputs"]

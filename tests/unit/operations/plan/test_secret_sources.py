@@ -19,6 +19,7 @@ from components.base import typed_passwords
 from components.compose import secret_marks
 from components.compose.model import SecretPlaces
 from components.config import plain_variables
+from components.dynamic.props import PREVIEW
 from components.phone import Phone
 from components.project.plan_data import SERVICE_PLAN
 from components.run import begin_run
@@ -349,6 +350,7 @@ def test_hiding_names_and_numbers_restarts_nothing(tmp_path):
         olds = planted(tmp_path, "compose", ".env", "sesame", fields=fields).rollout
     news = planted(tmp_path, "compose", ".env", "sesame", fields=fields).rollout
     assert {key for key in news if news[key] != olds[key]} == {"legend", "claims"}
+    news |= {PREVIEW: True}
     assert (
         not RolloutProvider().diff("id", olds, RolloutProvider().check(olds, news).inputs).changes
     )
@@ -370,7 +372,7 @@ def test_an_upgrade_names_the_secrets_that_were_plain_and_changes_nothing(tmp_pa
     stored = RolloutProvider().check(news, news).inputs
     assert "known_secrets" not in stored
     assert capsys.readouterr().out == ""
-    checked = RolloutProvider().check(olds, news).inputs
+    checked = RolloutProvider().check(olds, news | {PREVIEW: True}).inputs
     assert "did not treat environment.A, environment.B as secret" in capsys.readouterr().out
     assert not RolloutProvider().diff("id", olds, checked).changes
     assert "sesame" not in "".join(forms(olds, deploy(tmp_path, "file", "").rollout))

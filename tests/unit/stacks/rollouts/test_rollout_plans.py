@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 from pulumi.output import Unknown
 
+from components.dynamic import targeting
 from components.stacks.rollouts.rollout import RolloutProvider
 from tests.support.fake_manager import ACCESS, Manager, talking
 
@@ -49,14 +50,12 @@ def test_a_new_build_of_own_code_is_promised_no_backup():
     assert plan(props("a", Mounts=[VOLUME]), news) == ["wiki_db: image db:1 → db:2"]
 
 
-@pytest.mark.parametrize(
-    ("before", "now", "changes"), [("a", "b", True), ("a", "a", False), ("a", "", False)]
-)
-def test_each_run_during_an_update_looks_at_the_service_but_no_later_one(before, now, changes):
-    news = props("a") | ({"trial": {"attempt": now}} if now else {})
-    assert (
-        RolloutProvider().diff("", props("a") | {"trial_attempt": before}, news).changes is changes
-    )
+@pytest.mark.parametrize("cause", ["trial", "handover"])
+@pytest.mark.parametrize("is_refresh", [False, True])
+def test_a_forced_rollout_is_a_change_but_not_in_a_refresh(monkeypatch, cause, is_refresh):
+    monkeypatch.setattr(targeting, "is_refresh", lambda: is_refresh)
+    news = props("a") | {cause: {"is_forced": True}}
+    assert RolloutProvider().diff("", props("a"), news).changes is not is_refresh
 
 
 def test_a_service_of_the_first_release_names_the_backup_only_for_a_new_image():

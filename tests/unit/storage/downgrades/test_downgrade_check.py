@@ -14,6 +14,7 @@ from components.images.versions.lock_file import StackLock
 from components.images.versions.update_record import Stage, Update
 from components.placement.pipeline import Ingress, place
 from components.remote.ssh import PhoneError
+from components.services import holds
 from components.services.holds import Hold
 from components.storage.downgrades import (
     downgrade_check,
@@ -97,10 +98,8 @@ class Lab:
         change(spec)
         self.view = replace(self.view, deployed=downgrade_inputs.deployed([spec]))
 
-    def prepare_start(self, version):
-        spec, run = stack("data:/data"), DowngradeCheck({}, nullcontext, ["x_web"], {})
-        planned = downgrade_inputs.planned(spec, {"x_web": version.reference()}, StackLock())
-        return run.prepare_start(spec, planned)
+    def stop_removed(self):
+        return DowngradeCheck({}, nullcontext, ["x_web"], {}).stop_removed(stack("data:/data"))
 
 
 def fail(*_):
@@ -117,7 +116,6 @@ def lab(monkeypatch):
     monkeypatch.setattr(image_records.image_facts, "look_up", lambda *_: {})
     monkeypatch.setattr(downgrade_holds, "update_spec", made.update_spec)
     monkeypatch.setattr(downgrade_holds.missed_stops, "repeat", lambda *_: None)
-    monkeypatch.setattr(downgrade_holds, "inspect_service", lambda *_: {"Spec": made.view.specs[0]})
     monkeypatch.setattr(in_swarm, "homes", lambda _: made.view.homes)
     return made
 
@@ -186,10 +184,7 @@ def test_a_new_home_starts_no_deployed_service_on_newer_data_until_up_admits_it(
 
     lab.view = replace(lab.view, homes={"x_data": ["b"]})
     assert lab.up(OLD).refusal
-    lab.prepare_start(NEW)
-    assert spec["Mode"] == {"Replicated": {"Replicas": 0}}
-    lab.prepare_start(OLD)
-    assert (spec["Mode"], len(spec["Labels"])) == ({"Replicated": {"Replicas": 1}}, 1)
+    assert holds.awaits_rollout(spec)
 
 
 def test_a_home_that_keeps_its_label_is_not_asked(lab):
@@ -210,7 +205,7 @@ def test_only_the_former_self_of_a_renamed_service_stops_first(
     lab.runs(OLD, name, [home_constraint("x_data")] * is_ours)
     lab.up(OLD)
     assert not drained
-    assert lab.prepare_start(OLD) == drained == [name] * stops
+    assert lab.stop_removed() == drained == [name] * stops
 
 
 def test_the_data_that_a_service_leaves_is_found_on_a_different_phone_after_down(lab):

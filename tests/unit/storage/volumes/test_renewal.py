@@ -14,10 +14,9 @@ from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from components.project.run_options import RENEW, VARIABLE, RunOptions
 from components.remote.ssh import PhoneError
+from components.services import holds
 from components.services.sending import wants_tasks
 from components.stacks.rollouts import rollout
-from components.storage.downgrades.downgrade_check import DowngradeCheck
-from components.storage.downgrades.version_model import PlannedService
 from components.storage.volumes import renewal
 from tests.support.home_lab import read, spec_of
 
@@ -119,12 +118,7 @@ def test_the_next_up_starts_what_a_killed_renewal_has_stopped(lab, monkeypatch, 
     with pytest.raises(SystemExit):
         renewal.renew(manager, spec)
     assert not wants_tasks(service["Spec"])
-    monkeypatch.setenv(RENEW, "")
-    image = spec["TaskTemplate"]["ContainerSpec"]["Image"]
-    planned = [PlannedService(service="app_web", image=image, mounts={})]
-    check = DowngradeCheck({}, lambda: nullcontext(manager), ["app_web"], {})
-    check.prepare_start(lab.stacks["app"], planned)
-    assert service["Spec"] == spec
+    assert holds.awaits_rollout(service["Spec"])
 
 
 @pytest.mark.parametrize("names", ["app", "app_web"])
