@@ -26,6 +26,7 @@ from components.run import shared
 from .board import Board
 from .fallback import Fallback
 from .lines import Ending, Message
+lazy from .screen import Screen
 
 if TYPE_CHECKING:
     from .screen import Screen
@@ -135,8 +136,6 @@ class _Live(Watcher):
 
     @cached_property
     def _screen(self) -> Screen:
-        from .screen import Screen  # noqa: PLC0415  Rich loads slowly, so Pulumi starts first
-
         screen = Screen(self._board, self._title, printing.console(sys.stdout))
         screen.start()
         return screen

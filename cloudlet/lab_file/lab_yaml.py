@@ -8,6 +8,8 @@ from typing import Any, Final, cast
 import yaml
 
 from components.base import user_files
+lazy from components.compose import ComposeError
+lazy from components.compose.yaml_text import parse
 
 _KNOWN_TAG: Final = re.compile(
     r"tag:yaml\.org,2002:(map|seq|str|int|float|bool|null|timestamp|binary|merge|value)"
@@ -43,9 +45,6 @@ def mistake(file: Path) -> str:
     except user_files.YamlError:
         pass
     # The parser for compose files explains more mistakes, but is slow to import.
-    from components.compose import ComposeError  # noqa: PLC0415
-    from components.compose.yaml_text import parse  # noqa: PLC0415
-
     try:
         parse(text, source=file.name)
     except ComposeError as error:

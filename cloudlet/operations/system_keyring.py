@@ -10,6 +10,8 @@ import sys
 from contextlib import suppress
 from typing import Any, Final, Literal
 
+lazy import keyring.core
+
 from components.project.folder import lab_folder
 
 from .errors import OperationError
@@ -74,8 +76,6 @@ def _communicate(child: subprocess.Popen[bytes], message: bytes, seconds: float)
 
 
 def _serve(action: Action, account: str, secret: str) -> dict[str, str]:
-    import keyring.core  # noqa: PLC0415  only the child needs it
-
     # The package's types are incomplete.
     core: Any = keyring.core
     # Backends that store plain text, or nothing, are not "recommended".

@@ -21,6 +21,7 @@ from components.names.proxy_site import ProxySite, ProxySiteArgs
 from components.names.server_certificate import CertificateError, ServerCertificate, expiry
 from components.project import localhost
 from components.project.hints import hint, set_secret
+lazy from components.names import certificates
 
 from . import applications, route_switch, stack_variables, web_pages
 from .stack_files import LabStacks
@@ -247,8 +248,6 @@ def _pages_at_ports(
 
 
 def _certificate(names: Names, hosts: Sequence[str], now: datetime) -> ServerCertificate:
-    from components.names import certificates  # noqa: PLC0415  loads slowly
-
     if names.certificate is not None:
         if not names.domain:
             raise config.ConfigError(

@@ -4,6 +4,9 @@ import socket
 from contextlib import suppress
 from pathlib import Path
 
+lazy from cryptography.hazmat.primitives import serialization
+lazy from cryptography.hazmat.primitives.asymmetric import ed25519
+
 from components.base import atomic_file
 from components.base.polling import poll
 
@@ -16,10 +19,6 @@ def ensure_key(folder: Path, lab: str) -> Path:
     if path.exists():
         return path
     folder.mkdir(parents=True, exist_ok=True)
-    # cryptography loads slowly, and each `up` imports this module.
-    from cryptography.hazmat.primitives import serialization  # noqa: PLC0415
-    from cryptography.hazmat.primitives.asymmetric import ed25519  # noqa: PLC0415
-
     key = ed25519.Ed25519PrivateKey.generate()
     public = key.public_key().public_bytes(
         serialization.Encoding.OpenSSH, serialization.PublicFormat.OpenSSH

@@ -9,6 +9,8 @@ import sys
 import threading
 from typing import TYPE_CHECKING, Final, TextIO
 
+lazy from rich.console import Console
+
 from components.base.redaction import SECRET, is_distinctive, replace_words
 from components.run import shared
 
@@ -42,8 +44,6 @@ def is_live(stream: TextIO) -> bool:
 
 def console(stream: TextIO) -> Console:
     """Returns a Rich console that interprets no markup, and respects NO_COLOR."""
-    from rich.console import Console  # noqa: PLC0415
-
     return Console(file=stream, markup=False, emoji=False, highlight=False)
 
 

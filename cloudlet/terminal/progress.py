@@ -13,6 +13,7 @@ from typing import Final
 from components.base.sizes import format_size
 
 from . import printing
+lazy from .bars import BARS
 
 # Set for a child process whose parent draws its bars, with :func:`relay`.
 RELAYED: Final = "CLOUDLET_RELAYED_PROGRESS"
@@ -89,8 +90,6 @@ def bar(progress: ProgressCounter) -> AbstractContextManager[object]:
     """Shows `progress` as a bar during the block; without a terminal, prints nothing."""
     if not has_bars():
         return nullcontext()
-    from .bars import BARS  # noqa: PLC0415  Rich loads slowly
-
     return BARS.showing(progress)
 
 
@@ -99,8 +98,6 @@ def conclude(progress: ProgressCounter, *, has_failed: bool) -> None:
     if not has_bars():
         print_stderr(f"  {progress.line()}{', not finished' if has_failed else ''}")
         return
-    from .bars import BARS  # noqa: PLC0415  Rich loads slowly
-
     BARS.conclude(progress, has_failed=has_failed)
 
 
@@ -108,8 +105,6 @@ def paused() -> AbstractContextManager[object]:
     """Hides the bars during the block, while a different program prompts the user."""
     if not has_bars():
         return nullcontext()
-    from .bars import BARS  # noqa: PLC0415  Rich loads slowly
-
     return BARS.paused()
 
 

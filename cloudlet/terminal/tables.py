@@ -5,6 +5,10 @@ import sys
 from collections.abc import Sequence
 from typing import Final
 
+lazy from rich.console import Console
+lazy from rich.table import Column, Table
+lazy from rich.text import Text
+
 from components.project.hints import option_hint
 
 from . import printing
@@ -66,10 +70,6 @@ def whole(rows: Rows) -> list[str]:
 
 
 def _wrapped(rows: Rows, width: int) -> list[str]:
-    from rich.console import Console  # noqa: PLC0415  Rich loads slowly
-    from rich.table import Column, Table  # noqa: PLC0415
-    from rich.text import Text  # noqa: PLC0415
-
     # A name or an address must stay in one piece, so prose wraps first.
     words = [
         max((len(word) for row in rows for word in row[column].split()), default=0)

@@ -4,6 +4,8 @@ from collections.abc import Callable
 from functools import cache
 from pathlib import Path
 
+lazy import jinja2
+
 
 def render(template: Path, /, **values: object) -> str:
     """Returns the rendered HTML. A template may include the files of its folder, and base.css."""
@@ -12,9 +14,6 @@ def render(template: Path, /, **values: object) -> str:
 
 @cache
 def _compile(template: Path) -> Callable[..., str]:
-    # Imported late, because most runs write no page.
-    import jinja2  # noqa: PLC0415
-
     environment = jinja2.Environment(
         loader=jinja2.FileSystemLoader([template.parent, Path(__file__).parent]),
         autoescape=True,

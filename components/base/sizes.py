@@ -1,9 +1,8 @@
 """Formats sizes for messages."""
 
+lazy from rich.filesize import decimal
+
 
 def format_size(count: int) -> str:
     """Formats a number of bytes with a decimal unit, such as ``12.3 MB``."""
-    # Commands start without rich.
-    from rich.filesize import decimal  # noqa: PLC0415
-
     return decimal(count)

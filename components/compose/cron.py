@@ -5,6 +5,8 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 from zoneinfo import ZoneInfo
 
+lazy from cronsim import CronSim, CronSimError
+
 from .model import Schedule
 
 if TYPE_CHECKING:
@@ -59,9 +61,6 @@ def next_run(schedule: Schedule, after: float) -> float:
 
 
 def _runs(schedule: Schedule, after: float) -> CronSim:
-    # Imported late, because most labs have no job.
-    from cronsim import CronSim, CronSimError  # noqa: PLC0415
-
     expression = _NICKNAMES.get(schedule.cron, schedule.cron)
     if expression.startswith("@") or expression.isalpha():
         raise ValueError(f"is none of {', '.join(_NICKNAMES)}")

@@ -11,6 +11,8 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
 
+lazy from cryptography import x509
+
 from components.base.polling import wait_past_stall, wait_until
 from components.compose.units import SECOND
 from components.dynamic import echo, show
@@ -90,8 +92,6 @@ def rotate(manager: Engine) -> bool:
 
 def read(host: Host) -> Certificate:
     """Returns the certificate of the phone's node. Raises PhoneError."""
-    from cryptography import x509  # noqa: PLC0415  loads slowly
-
     with connect(host) as session:
         text = run_script(session, "node_certificate.sh")
     try:

@@ -13,6 +13,8 @@ from components.remote import pace, shell
 from components.remote.logins import connect
 from components.remote.scripts import checked
 from components.remote.ssh import Host, PhoneError
+lazy from components.dynamic import echo_once
+lazy from components.dynamic.memo import cached, invalidate
 
 # A refresh reads all resources of a phone at almost the same time.
 CACHE_SECONDS = 20.0
@@ -172,9 +174,6 @@ def _run_survey(
 
 def cached_survey(host: Host) -> Survey | None:
     """Returns the phone's state, cached briefly. On failure, prints the error and returns None."""
-    # Not at the top: these load Pulumi's SDK, which `status` does not need.
-    from components.dynamic import echo_once  # noqa: PLC0415
-    from components.dynamic.memo import cached  # noqa: PLC0415
 
     def read_or_warn() -> Survey | None:
         try:
@@ -190,8 +189,6 @@ def cached_survey(host: Host) -> Survey | None:
 
 def invalidate_survey(host: Host) -> None:
     """Discards the phone's cached state. Call it after any change to the phone."""
-    from components.dynamic.memo import invalidate  # noqa: PLC0415
-
     invalidate(_key(host))
 
 

@@ -12,16 +12,15 @@ from components.project.own_program import is_own_program
 from components.state.records import Saved
 from components.state.saved_state import UnreadableStateError
 from components.state.storage import DeployedCopies, DeployedGeneratedPassword, DeployedPasswords
+lazy from cloudlet.operations.configuration.lab_edit import LabEdit
+lazy from cloudlet.operations.configuration.stack_secrets import add_previous
+lazy from cloudlet.operations.labs import own_values
 
 SETTING = "backupPassword"
 
 
 def keep(stack: PulumiStack, passwords: Iterable[str]) -> list[str]:
     """Adds the ``passwords`` that the file lacks to ``previousSecrets``. Returns their keys."""
-    # Imported late, because the loader is slow to import, and most commands keep nothing.
-    from cloudlet.operations.configuration.lab_edit import LabEdit  # noqa: PLC0415
-    from cloudlet.operations.configuration.stack_secrets import add_previous  # noqa: PLC0415
-
     edit = LabEdit(stack, ROOT)
     kept = [
         str(value)
@@ -76,8 +75,6 @@ def after_up(stack: PulumiStack) -> None:
 def _is_set(stack: PulumiStack, key: str) -> bool:
     if (written := plain_file.settings(stack.file)) is not None:
         return key in written
-    from cloudlet.operations.labs import own_values  # noqa: PLC0415  loads slowly
-
     return stack.file.is_file() and not is_own_program() and key in own_values(stack)
 
 
@@ -91,8 +88,6 @@ def generated(stack: PulumiStack) -> str | None:
 def _is_declined(stack: PulumiStack) -> bool:
     if (written := plain_file.settings(stack.file)) is not None:
         return written.get("backup") in (False, "false")
-    from cloudlet.operations.labs import own_values  # noqa: PLC0415  loads slowly
-
     return own_values(stack).get("backup", {}).get("value") == "false"
 
 

@@ -6,6 +6,8 @@ from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 from typing import Any
 
+lazy from pydantic import SecretStr
+
 from cloudlet.operations import plain_file, prompts
 from cloudlet.operations.backup import backup_passwords
 from cloudlet.operations.errors import OperationError
@@ -15,8 +17,12 @@ from components.compose.spelling import misspelt, nearest
 from components.project import http_bind
 from components.project.hints import SECRET_SETTINGS as SETTINGS
 from components.project.hints import hint
+lazy from components.config import checks, fields
+lazy from components.config.names import check_login_password
 
 from . import public_lab
+lazy from .stack_secrets import keep_previous, keep_setting, set_own
+lazy from .wifi_password import checked
 
 _VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _OF_STACK = re.compile(
@@ -122,9 +128,6 @@ def store(stack: PulumiStack, name: str) -> str:
     # Pulumi itself strips one trailing newline, such as that of `echo`.
     _check_value(name, value.removesuffix("\n"))
 
-    # Imported late, because the loader is slow to import, and tab completion needs this module.
-    from .stack_secrets import keep_previous, keep_setting, set_own  # noqa: PLC0415
-
     with stack.changing():
         # Another command may have added the secret during the prompt.
         known = names(plain_file.settings(stack.file) or {})
@@ -223,14 +226,6 @@ def _check_name(name: str, known: Sequence[str]) -> None:
 
 def _check_value(name: str, value: str) -> None:
     """Refuses a password with which the lab's config file would no longer load."""
-    # Imported late, for the same reason as in `store`.
-    from pydantic import SecretStr  # noqa: PLC0415
-
-    from components.config import checks, fields  # noqa: PLC0415
-    from components.config.names import check_login_password  # noqa: PLC0415
-
-    from .wifi_password import checked  # noqa: PLC0415
-
     if name == "wifiPassword":
         checked(value)
     if _OF_NAME.fullmatch(name):

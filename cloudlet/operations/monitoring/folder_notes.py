@@ -16,6 +16,7 @@ from components.config import LabConfig
 from components.storage.folders import git_files, last_deployment
 from components.storage.folders.last_deployment import LastDeployment
 from components.storage.folders.receipts import Receipts
+lazy from cloudlet.program import stack_files
 
 
 def collect(lab: LabConfig, recorded: RecordedState, root: Path) -> list[str]:
@@ -41,9 +42,6 @@ def collect(lab: LabConfig, recorded: RecordedState, root: Path) -> list[str]:
 def _load(
     lab: LabConfig, releases: Sequence[str], last: LastDeployment, root: Path
 ) -> list[StackSpec]:
-    # The loader is slow to import, and `status` needs it for nothing else.
-    from cloudlet.program import stack_files  # noqa: PLC0415
-
     specs: list[StackSpec] = []
     for name, stack in lab.all_stacks.items():
         if stack.files and any(volume.startswith(f"{name}_dir") for volume in releases):

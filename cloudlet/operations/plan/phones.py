@@ -8,6 +8,7 @@ from components.base.redaction import SECRET
 from components.compose.identifiers import ARCHITECTURE_LABEL, PHONE_LABEL
 from components.phones import daemon_json
 from components.services.specs.spec_changes import NEW_SECRET, NOT_KNOWN_YET
+lazy from components.phones import admission, settings_text, stock_pin
 
 from .events import PreviewStep, Props, as_text
 from .model import Effect, Item, ItemKind, PlanAction, ValueChange, compare
@@ -122,9 +123,6 @@ def _login_remarks(condition: PreviewStep) -> Iterator[str]:
     """Compares with the outputs, because the inputs also change while a phone is off."""
     if condition.action is not PlanAction.CHANGE:
         return
-    # Imported late, because they load SSH, which is slow.
-    from components.phones import admission, stock_pin  # noqa: PLC0415
-
     old, new = map(admission.Admission.from_inputs, (condition.outputs, condition.new))
     if new.cable_only and not old.cable_only:
         yield admission.CLOSES
@@ -222,9 +220,6 @@ def _is_repaired(condition: PreviewStep | None) -> bool:
     """Returns whether `up` will repair drift that a Pulumi refresh has found on a phone."""
     if condition is None or condition.action is None:
         return False
-    # Imported late, because it loads SSH, which is slow.
-    from components.phones import settings_text  # noqa: PLC0415
-
     outputs = condition.outputs
     return bool(outputs.get("logins_differ") or settings_text.differing(outputs, condition.old))
 

@@ -9,6 +9,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from typing import TYPE_CHECKING, Any, cast
 
+lazy from jsonschema import Draft202012Validator
+
 from components.compose.keys.supported_keys import SERVICE_IGNORED
 from components.compose.node import YamlNode, one_of, unknown_key
 from components.compose.report import join
@@ -45,9 +47,6 @@ def check(parts: Sequence[Part]) -> None:
 
 @cache
 def _validator() -> Draft202012Validator:
-    # Pulumi's provider process imports this module, too, and never reads a compose file.
-    from jsonschema import Draft202012Validator  # noqa: PLC0415
-
     published = schema()
     definitions = published["$defs"]
     # The schema has these keys in three definitions, which are joined here. Otherwise a mistake in

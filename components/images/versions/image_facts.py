@@ -12,6 +12,7 @@ from components.images.upstream import HUB, NotFoundError, RefusedError, Upstrea
 from components.remote.engine_api import EngineError, engine
 from components.remote.parallel import query_reachable
 from components.remote.ssh import Host
+lazy from components.images.registry_login import login_for
 
 from .release_order import NO_FACTS, ImageFacts, facts_of
 
@@ -97,9 +98,6 @@ def _on_phone(images: Collection[str], host: Host) -> dict[str, ImageFacts]:
 
 
 def _in_any_registry(image: str, registries: Registries) -> ImageFacts:
-    # That module loads Pulumi, which `status` does not need.
-    from components.images.registry_login import login_for  # noqa: PLC0415
-
     for base, repository in endpoints(untagged(familiar(image)), registries.mirror):
         login = login_for(image, registries.logins) if base == HUB or registry_of(image) else None
         with suppress(RefusedError):

@@ -7,6 +7,7 @@ from typing import Any, Self
 from components.compose import StackSpec
 from components.compose.image_references import familiar
 from components.project.hints import hint
+lazy from components.images import lab_images
 
 from . import image_lock, tag_versions
 from .image_lock import STACKS, Lock, Locked
@@ -164,9 +165,6 @@ def rolled_back(file: LockFile, spec: StackSpec) -> dict[str, str]:
 
 def warnings(file: LockFile, specs: Mapping[str, StackSpec], *, source: str) -> Iterator[str]:
     """Yields warnings about images that were rolled back or have no entry in the lock file."""
-    # lab_images loads the configuration model, which the provider process does not need.
-    from components.images import lab_images  # noqa: PLC0415
-
     missing: set[str] = set()
     for name, spec in specs.items():
         missing |= image_lock.missing(file.of(name), lab_images.pulled_images({name: spec}))

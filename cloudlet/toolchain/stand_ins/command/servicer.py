@@ -19,6 +19,9 @@ from cloudlet.toolchain.stand_ins.plugin.engine_log import EngineLog
 from cloudlet.toolchain.stand_ins.plugin.properties import decode, encode, public
 from components.base.polling import Deadline
 
+lazy from . import running
+lazy from .dialling import Cancellation, DialError, dial
+
 NAME: Final = "pulumi-resource-command"
 _COMMAND: Final = "command:remote:Command"
 # The official plugin records the version of its framework in the provider's state.
@@ -116,10 +119,6 @@ class CommandProvider(provider_pb2_grpc.ResourceProviderServicer):
         before = {name: public(state.get(name, "")) for name in plan.OUTPUTS}
         if text not in given:
             return before
-        # SSH loads slowly, and most runs of Pulumi start no command.
-        from . import running  # noqa: PLC0415
-        from .dialling import Cancellation, DialError, dial  # noqa: PLC0415
-
         redact = Redaction(given, text)
         deadline = Deadline(request.timeout) if request.timeout else None
         plain = public(dict(given))
