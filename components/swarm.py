@@ -56,7 +56,7 @@ class Member:
     """The phone joins when it is ready."""
     role: Role
     """Managers need a quorum, so an odd number of them is best. They run tasks, too."""
-    labels: Mapping[str, str] = field(default_factory=dict[str, str])
+    labels: Mapping[str, str] = frozendict()
     """The node's labels, for constraints. cloudlet adds ``cloudlet.phone`` and ``.arch``."""
     availability: Availability = "active"
     """``pause`` starts no new task on the phone; ``drain`` also moves its tasks away."""

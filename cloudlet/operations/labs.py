@@ -3,7 +3,7 @@
 import json
 import sys
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from typing import Any
 
 from cloudlet.pulumi_run.launch import Launch
@@ -39,8 +39,8 @@ class DeployedLab:
     configured: Configured
     hosts: Mapping[str, Host]
     swarm_id: str
-    pages: Mapping[str, str] = field(default_factory=dict[str, str])
-    closed_pages: Mapping[str, Any] = field(default_factory=dict[str, Any])
+    pages: Mapping[str, str] = frozendict()
+    closed_pages: Mapping[str, Any] = frozendict()
     """The ``service`` and ``port`` of each web UI that only `forward` reaches, by title."""
     declared_groups: Sequence[VolumeGroup] = ()
     """The volumes as the program declares them now, after :func:`as_declared`."""

@@ -28,12 +28,12 @@ class RecordedState:
     names each service that has a Pulumi resource, including those of the user's own program.
     """
 
-    outputs: Mapping[str, Any] = field(default_factory=dict[str, Any])
-    stacks: Mapping[str, str] = field(default_factory=dict[str, str])
-    replicas: Mapping[str, int] = field(default_factory=dict[str, int])
-    volumes: Mapping[str, Any] = field(default_factory=dict[str, Any])
-    versions: Mapping[str, Locked] = field(default_factory=dict[str, Locked])
-    looked_up: Mapping[str, str] = field(default_factory=dict[str, str])
+    outputs: Mapping[str, Any] = frozendict()
+    stacks: Mapping[str, str] = frozendict()
+    replicas: Mapping[str, int] = frozendict()
+    volumes: Mapping[str, Any] = frozendict()
+    versions: Mapping[str, Locked] = frozendict()
+    looked_up: Mapping[str, str] = frozendict()
     services: frozenset[str] = frozenset()
     resources: Saved = field(default=(), compare=False, repr=False)
 

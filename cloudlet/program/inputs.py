@@ -1,7 +1,7 @@
 """Reads a lab's settings and files into validated arguments, and reports all errors together."""
 
 from collections.abc import Container, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -78,7 +78,7 @@ class LabArgs:
     secret_values: frozenset[str]
     warnings: tuple[str, ...]
     names: host_names.LabNames | None = None
-    applications: Mapping[str, Mapping[str, Any]] = field(default_factory=dict[str, Any])
+    applications: Mapping[str, Mapping[str, Any]] = frozendict()
     at_localhost: bool = False
     incomplete: tuple[Hostnames, LabStacks] | None = None
     """The sources of ``names``, if a hostname leads to a stack after ``deploy()``."""

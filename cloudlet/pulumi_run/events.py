@@ -5,7 +5,7 @@ https://github.com/pulumi/pulumi/blob/v3.259.0/sdk/go/common/apitype/events.go
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from enum import Enum
 from typing import Any, Final, cast
 
@@ -78,7 +78,7 @@ class Diagnostic:
 class RunNews:
     """An event about the whole run: the first has the ``config``, and a late one the ``result``."""
 
-    config: Mapping[str, str] = field(default_factory=dict[str, str])
+    config: Mapping[str, str] = frozendict()
     result: str = ""
     is_last: bool = False
 

@@ -45,8 +45,8 @@ class Mount:
     read_only: bool = False
     propagation: str | None = None
     volume_driver: str | None = None
-    volume_driver_options: Mapping[str, str] = field(default_factory=dict[str, str])
-    volume_labels: Mapping[str, str] = field(default_factory=dict[str, str])
+    volume_driver_options: Mapping[str, str] = frozendict()
+    volume_labels: Mapping[str, str] = frozendict()
     volume_no_copy: bool = False
     tmpfs_size: int | None = None
     tmpfs_mode: int | None = None
@@ -59,7 +59,7 @@ class Attachment:
 
     network: str
     aliases: tuple[str, ...] = ()
-    driver_options: Mapping[str, str] = field(default_factory=dict[str, str])
+    driver_options: Mapping[str, str] = frozendict()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -147,7 +147,7 @@ class Logging:
     """A service's log settings. With an empty ``driver``, each phone uses its default driver."""
 
     driver: str
-    options: Mapping[str, str] = field(default_factory=dict[str, str])
+    options: Mapping[str, str] = frozendict()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -161,7 +161,7 @@ class Content:
     name: str
     external: bool = False
     data: bytes | None = field(default=None, repr=False)
-    labels: Mapping[str, str] = field(default_factory=dict[str, str])
+    labels: Mapping[str, str] = frozendict()
     pinned_name: bool = False
     template_driver: str = ""
 
@@ -180,7 +180,7 @@ class Build:
     dockerfile: str = "Dockerfile"
     target: str = ""
     args: Mapping[str, str] = field(default_factory=dict[str, str], repr=False)
-    secrets: Mapping[str, Content] = field(default_factory=dict[str, Content])
+    secrets: Mapping[str, Content] = frozendict()
     platforms: tuple[str, ...] = ()
     pull: bool = False
     no_cache: bool = False
@@ -221,7 +221,7 @@ class SecretPlaces:
     """Pairs of a service and the secret name of a variable in its environment."""
     names: frozenset[str] = frozenset()
     """Ports, and names of labels, images and Docker objects. The state has them as plain text."""
-    masks: Mapping[str, str] = field(default_factory=dict[str, str])
+    masks: Mapping[str, str] = frozendict()
     """What a message shows in the place of each text."""
 
 
@@ -244,8 +244,8 @@ class Service:
     entrypoint: tuple[str, ...] = ()
     command: tuple[str, ...] = ()
     environment: Mapping[str, str] = field(default_factory=dict[str, str], repr=False)
-    labels: Mapping[str, str] = field(default_factory=dict[str, str])
-    container_labels: Mapping[str, str] = field(default_factory=dict[str, str])
+    labels: Mapping[str, str] = frozendict()
+    container_labels: Mapping[str, str] = frozendict()
     hostname: str | None = None
     user: str | None = None
     working_dir: str | None = None
@@ -255,7 +255,7 @@ class Service:
     read_only: bool = False
     cap_add: tuple[str, ...] = ()
     cap_drop: tuple[str, ...] = ()
-    sysctls: Mapping[str, str] = field(default_factory=dict[str, str])
+    sysctls: Mapping[str, str] = frozendict()
     dns: tuple[str, ...] = ()
     dns_search: tuple[str, ...] = ()
     dns_options: tuple[str, ...] = ()
@@ -308,7 +308,7 @@ class Service:
     guard_port: int = 0
     pinned_volumes: tuple[str, ...] = ()
     pinned_folders: tuple[str, ...] = ()
-    default_sysctls: Mapping[str, str] = field(default_factory=dict[str, str])
+    default_sysctls: Mapping[str, str] = frozendict()
     own_hosts: tuple[tuple[str, str], ...] = ()
     """Hosts entries that cloudlet adds for the lab's hostnames; excluded from the fingerprint."""
     secret_marks: frozenset[SecretMark] = field(default=frozenset(), repr=False, compare=False)
@@ -345,8 +345,8 @@ class Network:
     driver: str = "overlay"
     attachable: bool = False
     internal: bool = False
-    labels: Mapping[str, str] = field(default_factory=dict[str, str])
-    options: Mapping[str, str] = field(default_factory=dict[str, str])
+    labels: Mapping[str, str] = frozendict()
+    options: Mapping[str, str] = frozendict()
     subnets: tuple[str, ...] = ()
     ipam_driver: str | None = None
 
@@ -388,19 +388,19 @@ class StackSpec:
 
     name: str
     services: Mapping[str, Service]
-    networks: Mapping[str, Network] = field(default_factory=dict[str, Network])
-    secrets: Mapping[str, Content] = field(default_factory=dict[str, Content])
-    configs: Mapping[str, Content] = field(default_factory=dict[str, Content])
-    fixed_volumes: Mapping[str, str] = field(default_factory=dict[str, str])
-    phones_needed: Mapping[str, int] = field(default_factory=dict[str, int])
+    networks: Mapping[str, Network] = frozendict()
+    secrets: Mapping[str, Content] = frozendict()
+    configs: Mapping[str, Content] = frozendict()
+    fixed_volumes: Mapping[str, str] = frozendict()
+    phones_needed: Mapping[str, int] = frozendict()
     same_word_size: tuple[str, ...] = ()
     # By service, the variable in its image's tag.
     tag_variables: Mapping[str, str] = field(default_factory=dict[str, str], compare=False)
-    replaced: Mapping[str, Replacement] = field(default_factory=dict[str, Replacement])
+    replaced: Mapping[str, Replacement] = frozendict()
     warnings: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
     data_folders: tuple[DataFolder, ...] = ()
-    image_volumes: Mapping[str, ImageVolumes] = field(default_factory=dict[str, ImageVolumes])
+    image_volumes: Mapping[str, ImageVolumes] = frozendict()
     secret_values: frozenset[str] = field(default=frozenset(), repr=False)
     # The env files and the files of secrets, relative to the first compose file.
     secret_files: frozenset[str] = field(default=frozenset(), repr=False, compare=False)

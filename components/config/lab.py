@@ -45,7 +45,7 @@ class SshConfig:
     user: str
     private_key_file: Path
     allow_passwords: str = "cable"
-    admins: Mapping[str, str] = field(default_factory=dict[str, str])
+    admins: Mapping[str, str] = frozendict()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -88,7 +88,7 @@ class StackConfig:
     variables: Mapping[str, str]
     plain_variables: frozenset[str] = frozenset()
     compose: bool = False
-    secrets: Mapping[str, SecretStr] = field(default_factory=dict[str, SecretStr])
+    secrets: Mapping[str, SecretStr] = frozendict()
     lab_secrets: tuple[str, ...] | None = None
     sandbox: bool = False
     allow: tuple[str, ...] = ()
@@ -176,7 +176,7 @@ class LabConfig:
     declines_backup: bool = False
     """Whether the lab has ``backup: false``. For commands, ``backup`` is also None as long as `up`
     has not begun the default backups."""
-    program_stacks: Mapping[str, StackConfig] = field(default_factory=dict[str, StackConfig])
+    program_stacks: Mapping[str, StackConfig] = frozendict()
     """The stacks that the program declares in code. Commands read them from Pulumi's state."""
     hidden_texts: frozenset[str] = field(default=frozenset(), repr=False, compare=False)
     """The encrypted values of settings that usually are no secrets."""

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
 
@@ -39,7 +39,7 @@ class Target:
     service: str
     port: int | None
     https: bool = False
-    paths: Mapping[str, Target] = field(default_factory=dict[str, "Target"])
+    paths: Mapping[str, Target] = frozendict()
     public: bool = False
     login: bool | None = None
     force: bool = False
@@ -67,7 +67,7 @@ class Names:
     authority: SecretStr | None
     certificate: SecretStr | None
     is_shared: bool = False
-    passwords: Mapping[str, SecretStr] = field(default_factory=dict[str, SecretStr])
+    passwords: Mapping[str, SecretStr] = frozendict()
     image: str = PROXY_IMAGE
     authority_file: Path | None = None
     """Set if ``authority`` comes from this file, and not from the lab's config."""

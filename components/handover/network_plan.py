@@ -9,7 +9,7 @@ has both, and only the newer one exists. If the new one was never created, only 
 
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from ipaddress import ip_network
 from itertools import count
 
@@ -55,7 +55,7 @@ class NetworkPlan:
     """``current`` has the resource that stands for each unchanged network, by its name in Docker.
     The ``removed`` ones have no place in the files."""
 
-    current: Mapping[str, SavedNetwork] = field(default_factory=dict[str, SavedNetwork])
+    current: Mapping[str, SavedNetwork] = frozendict()
     removed: Sequence[SavedNetwork] = ()
 
     def predecessors(self, network: Network) -> list[SavedNetwork]:

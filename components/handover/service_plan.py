@@ -6,7 +6,7 @@ and which services that `up` may have stopped for it.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from functools import reduce
 from itertools import product
 
@@ -53,7 +53,7 @@ class ServicePlan:
 
     handovers: tuple[Handover, ...] = ()
     unfinished: frozenset[str] = frozenset()
-    stopped: Mapping[str, Mapping[str, str]] = field(default_factory=dict[str, dict[str, str]])
+    stopped: Mapping[str, Mapping[str, str]] = frozendict()
     known: frozenset[str] = frozenset()
 
     @property

@@ -72,7 +72,7 @@ class Deployment:
     time: int = 0
     version: int = 0
     changed: bool = False
-    applications: Mapping[str, Result] = field(default_factory=dict[str, Result])
+    applications: Mapping[str, Result] = frozendict()
     changes: Sequence[ServiceChange] = ()
     held_back: Mapping[str, str] | None = None
 

@@ -6,7 +6,7 @@ phone rolls the change back automatically if the second login does not arrive.
 
 import contextlib
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any, Final, Literal, TypedDict
 
 from components.base.polling import Deadline, clock
@@ -40,7 +40,7 @@ class Admission:
     accepts the passwords of the lab's user and of root only over the phone's USB network link."""
 
     cable_only: bool = True
-    admins: Mapping[str, str] = field(default_factory=dict[str, str])
+    admins: Mapping[str, str] = frozendict()
 
     @property
     def passwords(self) -> str:

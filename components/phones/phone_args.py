@@ -42,7 +42,7 @@ class PhoneArgs:
     """The largest size of a container's log file, in Docker's spelling."""
     log_max_files: int = WrittenEngine().log_max_files
     """How many log files a container keeps."""
-    docker_config: Mapping[str, Any] = field(default_factory=dict[str, Any])
+    docker_config: Mapping[str, Any] = frozendict()
     """Keys for ``daemon.json``. They replace cloudlet's own, such as the limits of logs. With
     ``log-opts`` alone, the phone keeps its log driver; the keyword of this name sets ``local``."""
     routing: Routing = "mesh"

@@ -6,7 +6,7 @@ which other admins' runs check. The Pulumi state has only the script's digest.
 
 import hashlib
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass
 from typing import Any
 
 import pulumi
@@ -34,7 +34,7 @@ class Script:
 
     name: str
     arguments: Sequence[str] = ()
-    variables: Mapping[str, str] = field(default_factory=dict[str, str])
+    variables: Mapping[str, str] = frozendict()
     programs: Sequence[str] = ()
 
     def text(self) -> str:

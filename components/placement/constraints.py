@@ -1,7 +1,7 @@
 """Evaluates a service's placement constraints against the phones, as Swarm does. Does no I/O."""
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from ipaddress import ip_address, ip_network
 
 from components.compose import Placement
@@ -24,10 +24,10 @@ class Node:
 
     name: str
     role: str
-    labels: Mapping[str, str] = field(default_factory=dict[str, str])
+    labels: Mapping[str, str] = frozendict()
     availability: str = "active"
     architecture: str = ""
-    facts: Mapping[str, str] = field(default_factory=dict[str, str])
+    facts: Mapping[str, str] = frozendict()
     can_encrypt: bool = True
     has_old_docker: bool = False
     """Whether its Docker is known to ignore ``no-new-privileges``."""

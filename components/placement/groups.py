@@ -1,7 +1,7 @@
 """Finds the volumes and services that must be on one phone. Does no I/O."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 
 from components.compose import Placement, Service, StackSpec, secret_marks, storage
 from components.compose.identifiers import NAMESPACE_LABEL
@@ -24,7 +24,7 @@ class VolumeGroup:
     services: Mapping[str, Sequence[str]]
     has_replicas: bool = False
     failover: bool = False
-    folders: Mapping[str, bool] = field(default_factory=dict[str, bool])
+    folders: Mapping[str, bool] = frozendict()
 
     @property
     def label(self) -> str:

@@ -6,7 +6,7 @@ only the named stacks' resources, and excludes all others of the survey and of t
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass
 from typing import Any
 
 from . import run_options
@@ -19,11 +19,11 @@ class Limit:
 
     stacks: Sequence[str] = ()
     """The stacks that the user has named."""
-    deployed: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
+    deployed: Mapping[str, Sequence[str]] = frozendict()
     """Each stack in the state, with Swarm's names of its services."""
     volume_groups: Sequence[Mapping[str, Any]] = ()
     """The fields of each ``VolumeGroup`` in the state. A waiting stack keeps its own."""
-    outputs: Mapping[str, Mapping[str, Any]] = field(default_factory=dict[str, Mapping[str, Any]])
+    outputs: Mapping[str, Mapping[str, Any]] = frozendict()
     """The outputs ``pages`` and ``applications`` in the state."""
     declared: Sequence[str] | None = None
     """The stacks that the run may change: the named ones, and perhaps the proxy's. None in the
@@ -33,7 +33,7 @@ class Limit:
     changes_hostnames: bool = False
     sent_images: Sequence[str] = ()
     """The images that earlier runs have sent to the phones."""
-    borrowed: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
+    borrowed: Mapping[str, Sequence[str]] = frozendict()
     """By KIND/NAME, the stack, Docker id and name in Swarm of the objects of waiting stacks."""
     checksum: str = ""
     """Of the waiting stacks' resources that the survey has seen. Pulumi would delete a new one."""

@@ -25,11 +25,9 @@ class StackOrder:
     """
 
     order: tuple[str, ...] = ()
-    makers: Mapping[ObjectKey, str] = field(default_factory=dict[ObjectKey, str])
-    offers: Mapping[str, tuple[str, ...]] = field(default_factory=dict[str, tuple[str, ...]])
-    awaited: Mapping[tuple[str, str], tuple[str, ...]] = field(
-        default_factory=dict[tuple[str, str], tuple[str, ...]]
-    )
+    makers: Mapping[ObjectKey, str] = frozendict()
+    offers: Mapping[str, tuple[str, ...]] = frozendict()
+    awaited: Mapping[tuple[str, str], tuple[str, ...]] = frozendict()
     warnings: tuple[str, ...] = ()
     needs: Mapping[str, Sequence[str]] = field(
         default_factory=dict[str, Sequence[str]], compare=False

@@ -35,7 +35,7 @@ class Adoption:
     ``missing`` has the ids of those that the swarm lacks."""
 
     recorded: Mapping[tuple[str, str], bool]
-    missing: Mapping[tuple[str, str], str] = field(default_factory=dict[tuple[str, str], str])
+    missing: Mapping[tuple[str, str], str] = frozendict()
     verdict: Verdict = field(default_factory=Verdict)
     is_taken_over: bool = False
     is_swarm_unknown: bool = False  # in the preview of a new swarm

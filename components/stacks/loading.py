@@ -44,7 +44,7 @@ class Surroundings:
     secrets: frozenset[str] = frozenset()
     key_files: Collection[Path] = ()
     """The files with the lab's SSH keys and passphrase."""
-    stores: Mapping[str, int] = field(default_factory=dict[str, int])
+    stores: Mapping[str, int] = frozendict()
     """The size in MB of each failover stack's store."""
     hostnames: Hostnames | None = None
     shares_dns_port: bool = False

@@ -41,11 +41,9 @@ class StackArgs:
     """The image digests from a lock file. A manager looks up the digests of all other images."""
     registry: Registry | None = None
     """The lab's registry, which stores built images and caches images from Docker Hub."""
-    contexts: Mapping[str, Context] = field(default_factory=dict[str, Context])
+    contexts: Mapping[str, Context] = frozendict()
     """The build context of each service with ``build``."""
-    registry_auth: Mapping[str, pulumi.Input[str]] = field(
-        default_factory=dict[str, pulumi.Input[str]]
-    )
+    registry_auth: Mapping[str, pulumi.Input[str]] = frozendict()
     """The header ``X-Registry-Auth`` for each private registry, by its host."""
     links: StackLinks = field(default_factory=StackLinks)
     """Pass the same object to all stacks that share networks, secrets or configs."""

@@ -50,14 +50,14 @@ class StorageArgs:
     """The stacks' locked versions and updates."""
     registries: Registries = field(default_factory=Registries)
     """Where to read the build date of an image whose tag does not show whether it is older."""
-    backup: Mapping[str, CopiesArgs] = field(default_factory=dict[str, CopiesArgs])
+    backup: Mapping[str, CopiesArgs] = frozendict()
     """Each phone's settings for scheduled backups, if any."""
     backup_is_default: bool = False
     """Backups begin only when the swarm has a volume. ``backup`` may then be empty, for the
     default settings."""
-    stores: Mapping[str, int] = field(default_factory=dict[str, int])
+    stores: Mapping[str, int] = frozendict()
     """The size in MB of each failover stack's btrfs disk image."""
-    ssh_places: Mapping[str, str] = field(default_factory=dict[str, str])
+    ssh_places: Mapping[str, str] = frozendict()
     """The phones' SSH endpoints as ``known_hosts`` has them, for backups and failover."""
 
 

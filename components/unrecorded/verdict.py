@@ -8,7 +8,7 @@ The reverse also happens: a run is killed after it has deleted an object, and th
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from typing import Self, cast
 
 from components.remote.swarm_objects import ServiceSpec
@@ -30,9 +30,7 @@ class Verdict:
     state does not say which ports and volumes they have, so no handover would stop them.
     """
 
-    unrecorded: Mapping[tuple[str, str], Found] = field(
-        default_factory=dict[tuple[str, str], Found]
-    )
+    unrecorded: Mapping[tuple[str, str], Found] = frozendict()
     own: frozenset[str] = frozenset()
     missing: frozenset[str] = frozenset()
     strays: Sequence[Found] = ()

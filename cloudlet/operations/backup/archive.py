@@ -90,12 +90,12 @@ class ProjectFiles:
     of each mirrored folder and build context, whether or not they are saved. ``of_stacks`` has
     each stack's folders."""
 
-    files: Mapping[str, ProjectFile] = field(default_factory=dict[str, ProjectFile])
+    files: Mapping[str, ProjectFile] = frozendict()
     whole: tuple[str, ...] = ()
     partial: tuple[str, ...] = ()
     left_out: tuple[str, ...] = ()
-    lists: Mapping[str, list[str]] = field(default_factory=dict[str, list[str]])
-    of_stacks: Mapping[str, list[str]] = field(default_factory=dict[str, list[str]])
+    lists: Mapping[str, list[str]] = frozendict()
+    of_stacks: Mapping[str, list[str]] = frozendict()
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping
 from copy import deepcopy
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from typing import Any
 
 import yaml
@@ -41,8 +41,8 @@ class Correction:
     from the template's ``.env``; ``{pool}`` in a value stands for the lab's proxy's subnet."""
 
     services: tuple[str, ...]
-    variables: Mapping[str, str | None] = field(default_factory=dict[str, str | None])
-    keys: Mapping[str, object] = field(default_factory=dict[str, object])
+    variables: Mapping[str, str | None] = frozendict()
+    keys: Mapping[str, object] = frozendict()
     """More keys for the services, such as ``ports``."""
     dropped: tuple[str, ...] = ()
     """The template's ports and mounted files that begin with one of these texts are left out."""

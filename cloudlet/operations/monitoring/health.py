@@ -2,7 +2,7 @@
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import cached_property, partial
 
 from cloudlet.operations.backup import backup_status, unsaved
@@ -67,12 +67,12 @@ class HealthReport:
     reports: Mapping[str, TaskReport | PhoneError]
     pages: Mapping[str, str]
     copied: Sequence[backup_status.LastCopy]
-    protected: Mapping[str, Protected] = field(default_factory=dict[str, Protected])
+    protected: Mapping[str, Protected] = frozendict()
     in_doubt: Sequence[Problem] = ()
     compared: Sequence[Comparison] = ()
     unknown_copies: Sequence[str] = ()
     folder_notes: Sequence[str] = ()
-    saved: Mapping[str, int] = field(default_factory=dict[str, int])
+    saved: Mapping[str, int] = frozendict()
     deployments: store.RecordReading | None = None
 
     @property

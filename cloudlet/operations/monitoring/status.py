@@ -1,7 +1,7 @@
 """Fetches each phone's status report and the list of swarm nodes, for the command `status`."""
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import partial
 
 from cloudlet.operations.nodes import WHAT, SwarmNode, first_list, list_nodes_from, no_answer
@@ -40,7 +40,7 @@ class ClusterStatus:
     nodes: Sequence[SwarmNode] | None
     no_nodes: str
     listing: frozenset[str] = frozenset()
-    full_disks: Mapping[str, str] = field(default_factory=dict[str, str])
+    full_disks: Mapping[str, str] = frozendict()
 
     @property
     def surveys(self) -> dict[str, Survey]:

@@ -35,7 +35,7 @@ class Creation:
     inputs: Mapping[str, Props] = field(default_factory=dict[str, Props], repr=False)
     printed: str = ""
     status: int = 0
-    aliases: Mapping[str, Sequence[Props]] = field(default_factory=dict[str, Sequence[Props]])
+    aliases: Mapping[str, Sequence[Props]] = frozendict()
 
     def steps(self) -> dict[str, EngineStep]:
         return {step.urn: step for step in begun(self.events) if step.op == "create"}

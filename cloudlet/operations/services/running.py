@@ -72,7 +72,7 @@ class Task:
     error: str = ""
     container: str = ""
     pid: int = 0
-    addresses: Mapping[str, str] = field(default_factory=dict[str, str])
+    addresses: Mapping[str, str] = frozendict()
     image: str = ""
     memory_limit: int = 0
     ran_out_of_memory: bool = False
@@ -155,7 +155,7 @@ class SwarmSnapshot:
     """The tasks in Swarm's history, oldest first."""
     other_tasks: Sequence[Task] = ()
     """The rest: tasks that are stopping or lost their phone, and a job's starting ones."""
-    updating: Mapping[str, journal.Journal] = field(default_factory=dict[str, journal.Journal])
+    updating: Mapping[str, journal.Journal] = frozendict()
     """The unfinished updates, by stack."""
     # The responses to /services and /tasks. They are parsed again if a task's state is corrected.
     service_objects: Sequence[ServiceObject] = field(default=(), compare=False, repr=False)

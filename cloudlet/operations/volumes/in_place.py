@@ -1,7 +1,7 @@
 """Replaces the contents of volumes on the phones that store them, while the lab is running."""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
@@ -158,7 +158,7 @@ class _VolumeServices:
     holders: Mapping[str, Collection[str]]
     generations: Mapping[str, int]
     echo: Callable[[str], None]
-    records: Mapping[VolumeReplacement, str] = field(default_factory=dict[VolumeReplacement, str])
+    records: Mapping[VolumeReplacement, str] = frozendict()
     may_be_stopped: bool = False
 
     def stop(self) -> None:

@@ -1,7 +1,7 @@
 """Reads volumes, and a service's volumes, binds and tmpfs mounts."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 
 from components.compose.collapse import collapse
 from components.compose.identifiers import NAMESPACE_LABEL, external_name, own_name
@@ -24,8 +24,8 @@ class Volume:
     name: str
     external: bool = False
     driver: str | None = None
-    options: Mapping[str, str] = field(default_factory=dict[str, str])
-    labels: Mapping[str, str] = field(default_factory=dict[str, str])
+    options: Mapping[str, str] = frozendict()
+    labels: Mapping[str, str] = frozendict()
 
 
 def volumes(entries: Mapping[str, YamlNode], stack: str) -> dict[str, Volume]:

@@ -32,7 +32,7 @@ class Draft:
     container_names: list[YamlNode] = field(default_factory=list[YamlNode])
     closed_ports: dict[Port, YamlNode] = field(default_factory=dict[Port, YamlNode])
     data_folders: dict[DataFolder, YamlNode] = field(default_factory=dict[DataFolder, YamlNode])
-    known_folders: Mapping[str, KnownFolder] = field(default_factory=dict[str, KnownFolder])
+    known_folders: Mapping[str, KnownFolder] = frozendict()
     project_names: dict[str, str] = field(default_factory=dict[str, str])
     """The names that Compose may give the project, each with its form for messages."""
     root_configs: set[str] = field(default_factory=set[str])

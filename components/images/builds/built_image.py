@@ -4,7 +4,7 @@ It builds only if the build context, the build settings or the phones' platforms
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any, cast
 
 import pulumi
@@ -123,7 +123,7 @@ class BuiltImageArgs:
     hidden: pulumi.Input[list[str]]
     platforms: pulumi.Input[list[str]]
     registry: Registry
-    logins: Mapping[str, pulumi.Input[str]] = field(default_factory=dict[str, pulumi.Input[str]])
+    logins: Mapping[str, pulumi.Input[str]] = frozendict()
 
 
 class BuiltImage(Resource, module="cloudlet", name="BuiltImage"):

@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -27,7 +27,7 @@ class Registries:
     """How this computer reaches registries: Docker Hub's ``mirror``, and the ``logins`` by host."""
 
     mirror: str | None = None
-    logins: Mapping[str, RegistryLogin] = field(default_factory=dict[str, "RegistryLogin"])
+    logins: Mapping[str, RegistryLogin] = frozendict()
 
 
 def look_up(

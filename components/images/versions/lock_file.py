@@ -27,7 +27,7 @@ class StackLock:
     update: Update | None = None
     last_update: Update | None = None
     undone: int = 0
-    rebuilt: Mapping[str, int] = field(default_factory=dict[str, int])
+    rebuilt: Mapping[str, int] = frozendict()
     failed: Versions = field(default_factory=dict[str, Locked])
     is_held_back: bool = False
 
@@ -82,7 +82,7 @@ class LockFile:
     that is added again needs the image versions that wrote its data."""
 
     shared: Lock = field(default_factory=dict[str, Locked])
-    stacks: Mapping[str, StackLock] = field(default_factory=dict[str, StackLock])
+    stacks: Mapping[str, StackLock] = frozendict()
 
     @property
     def rebuilt(self) -> dict[str, int]:

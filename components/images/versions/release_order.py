@@ -5,7 +5,7 @@ The date comes last, because publishers also rebuild their old series.
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from datetime import UTC, datetime
 from enum import Enum, auto
 from typing import Any
@@ -42,7 +42,7 @@ class ImageFacts:
     in its version label, and in variables such as ``PG_VERSION``."""
 
     built: int = 0
-    versions: Mapping[str, str] = field(default_factory=dict[str, str])
+    versions: Mapping[str, str] = frozendict()
 
     def __bool__(self) -> bool:
         return bool(self.built or self.versions)

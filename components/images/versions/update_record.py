@@ -1,7 +1,7 @@
 """Describes a stack's update, so that a later run can finish or undo it."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from enum import StrEnum
 
 from .image_lock import Locked
@@ -34,11 +34,11 @@ class Update:
     new: Versions
     volumes: Sequence[str] = ()
     """The volumes that a rollback restores together with the old version."""
-    copies: Mapping[str, str] = field(default_factory=dict[str, str])
+    copies: Mapping[str, str] = frozendict()
     """Maps each volume to the phone that has the copy of its old data."""
     undone: int = 0
     """When the rollback began."""
-    set_aside: Mapping[str, str] = field(default_factory=dict[str, str])
+    set_aside: Mapping[str, str] = frozendict()
     """Maps each volume to the phone that keeps the new version's data after a rollback."""
     is_undo: bool = False
     """Whether the user has asked for the rollback."""
@@ -56,7 +56,7 @@ class Update:
     """The URLs that responded before the update."""
     health_checked: Sequence[str] = ()
     """The services whose tasks Swarm kills if they are not healthy in time."""
-    rebuilt: Mapping[str, int] = field(default_factory=dict[str, int])
+    rebuilt: Mapping[str, int] = frozendict()
     """The services whose image is built again, each with its former ``StackLock.rebuilt``."""
 
     @property

@@ -91,7 +91,7 @@ class Progress:
     )
     placed: frozenset[tuple[str, str]] = field(default=frozenset(), compare=False)
     watched_seconds: float = 0.0
-    failed: Mapping[str, str] = field(default_factory=dict[str, str])
+    failed: Mapping[str, str] = frozendict()
     given_up: bool = False
     lost: bool = False
     unallocated: int = 0

@@ -78,14 +78,14 @@ class RolloutArgs:
     image_volumes: pulumi.Input[dict[str, Any]] | None = None
     """Likewise, for a service under ``file:``."""
     ports: ServerPorts = field(default_factory=ServerPorts)
-    subnets: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
+    subnets: Mapping[str, Sequence[str]] = frozendict()
     """The fixed subnets of the service's networks, by the network's name in Docker."""
     later_names: Sequence[str] = ()
     """What the service may need, but gets only after its rollout; see
     ``services/readiness/startup_dependencies.py``."""
     check_start_period: float | None = None
     """How long the health check's program may be missing; ``None`` sets no limit."""
-    restart_inputs: Mapping[str, Any] = field(default_factory=dict[str, Any])
+    restart_inputs: Mapping[str, Any] = frozendict()
     """See ``rollout_restarts.py``."""
     is_built: bool = False
     fill: Callable[[Any], Any] = lambda value: value

@@ -22,12 +22,12 @@ class PlannedService:
 
     service: str
     image: str
-    mounts: Mapping[str, str] = field(default_factory=dict[str, str])
+    mounts: Mapping[str, str] = frozendict()
     origin: ImageOrigin = ImageOrigin.FILES
     update: int = 0
     replaces: str = ""
     is_built: bool = False
-    imports: Mapping[str, str] = field(default_factory=dict[str, str])
+    imports: Mapping[str, str] = frozendict()
     facts: ImageFacts = NO_FACTS
     repeated: Sequence[str] = ()
     """The volumes that the service mounts at several paths. ``mounts`` has only one of those."""
@@ -42,7 +42,7 @@ class DeployedService:
     service: str
     stack: str
     image: str
-    mounts: Mapping[str, str] = field(default_factory=dict[str, str])
+    mounts: Mapping[str, str] = frozendict()
     is_running: bool = True
     is_as_written: bool = False
     repeated: Sequence[str] = ()

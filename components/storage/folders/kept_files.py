@@ -43,7 +43,7 @@ class Receipt:
     """Likewise, those that the transfer has removed."""
     restore: str = ""
     kept: Kept = field(default_factory=dict[str, KeptBecause])
-    unsent: Mapping[str, str] = field(default_factory=dict[str, str])
+    unsent: Mapping[str, str] = frozendict()
     """The edits that a service's own change has kept out: each path's file on this computer."""
     done: str = ""
     """The transfer's fingerprint; empty if it has not ended."""

@@ -31,8 +31,8 @@ class LastDeployment:
     ``environments`` returns each service's ``NAME=value`` lines. It decrypts the state, which is
     slow, and returns none if that fails."""
 
-    folders: Mapping[str, KnownFolder] = field(default_factory=dict[str, KnownFolder])
-    services: Mapping[str, ImageVolumes] = field(default_factory=dict[str, ImageVolumes])
+    folders: Mapping[str, KnownFolder] = frozendict()
+    services: Mapping[str, ImageVolumes] = frozendict()
     volumes: frozenset[str] = frozenset()
     global_services: frozenset[str] = frozenset()
     environments: Callable[[], Mapping[str, Sequence[str]]] = field(

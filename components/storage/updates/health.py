@@ -36,7 +36,7 @@ class HealthSample:
 
     at: float
     services: Mapping[str, Progress]
-    pages: Mapping[str, str] = field(default_factory=dict[str, str])
+    pages: Mapping[str, str] = frozendict()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -50,7 +50,7 @@ class Health:
     awaited: str = ""
     healthy_since: float | None = None
     broken_since: float | None = None
-    tasks: Mapping[str, frozenset[str]] = field(default_factory=dict[str, frozenset[str]])
+    tasks: Mapping[str, frozenset[str]] = frozendict()
     ends: Counter[str] = field(default_factory=Counter[str])
 
 

@@ -29,7 +29,7 @@ class Installation:
 
     plan: TrialPlan
     site: Site
-    logins: Mapping[str, str] = field(default_factory=dict[str, str])
+    logins: Mapping[str, str] = frozendict()
     before_old: list[Callable[[], None]] = field(default_factory=list[Callable[[], None]])
     _lab: SwarmLab | None = None
 

@@ -9,7 +9,7 @@ import hashlib
 import json
 import secrets
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import asdict, dataclass, replace
 from http import HTTPStatus
 from typing import Any
 
@@ -51,7 +51,7 @@ class Journal:
     stack: str
     update: Update
     services: Mapping[str, OldService]
-    needs: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
+    needs: Mapping[str, Sequence[str]] = frozendict()
     internal: Sequence[str] = ()
     owner: str = ""
 

@@ -15,7 +15,7 @@ after a kill or a power cut, the next run repeats that stage. In the stage TRYIN
 import time
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Protocol
 
@@ -55,8 +55,8 @@ class DataLocations:
     phone's error. ``in_stores`` names the volumes that may be replicated for failover."""
 
     homes: Mapping[str, str]
-    holders: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
-    unreachable: Mapping[str, str] = field(default_factory=dict[str, str])
+    holders: Mapping[str, Sequence[str]] = frozendict()
+    unreachable: Mapping[str, str] = frozendict()
     in_stores: Collection[str] = ()
 
 

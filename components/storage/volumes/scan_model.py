@@ -96,15 +96,15 @@ class Inventory:
     ``services`` are those with a running container that has any mount."""
 
     copies: Sequence[Copy] = ()
-    records: Mapping[str, Record] = field(default_factory=dict[str, Record])
-    agreed: Mapping[str, Record] = field(default_factory=dict[str, Record])
+    records: Mapping[str, Record] = frozendict()
+    agreed: Mapping[str, Record] = frozendict()
     known_as: str = ""
     free_disk_mb: int = 0
     free_memory_mb: int = 0
-    facts: Mapping[str, str] = field(default_factory=dict[str, str])
+    facts: Mapping[str, str] = frozendict()
     fault: str = ""
-    unmounted: Mapping[str, str] = field(default_factory=dict[str, str])
-    awaited: Mapping[str, Awaited] = field(default_factory=dict[str, Awaited])
+    unmounted: Mapping[str, str] = frozendict()
+    awaited: Mapping[str, Awaited] = frozendict()
     services: frozenset[str] = frozenset()
 
 
@@ -115,9 +115,9 @@ class StoredHomes:
     ``in_doubt`` the volumes for which the last `up` needed the user's decision. The ``awaited``
     volumes are on a phone that the user has left out only until it is back."""
 
-    homes: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
-    generations: Mapping[str, Generation] = field(default_factory=dict[str, Generation])
-    seen: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
+    homes: Mapping[str, Sequence[str]] = frozendict()
+    generations: Mapping[str, Generation] = frozendict()
+    seen: Mapping[str, Sequence[str]] = frozendict()
     in_doubt: Collection[str] = ()
     awaited: Collection[str] = ()
 
@@ -136,10 +136,10 @@ class VolumeScan:
     silent: Collection[str] = ()
     replaced: Collection[str] = ()
     stored: StoredHomes = field(default_factory=StoredHomes)
-    faults: Mapping[str, str] = field(default_factory=dict[str, str])
+    faults: Mapping[str, str] = frozendict()
     archived: Sequence[Copy] = ()
-    unreadable: Mapping[str, str] = field(default_factory=dict[str, str])
-    folders: Mapping[str, Mapping[str, bool]] = field(default_factory=dict[str, Mapping[str, bool]])
+    unreadable: Mapping[str, str] = frozendict()
+    folders: Mapping[str, Mapping[str, bool]] = frozendict()
 
     def why_silent(self, *phones: str) -> str:
         """Explains why the phones were not scanned. Names those that do not answer together."""
