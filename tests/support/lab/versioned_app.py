@@ -190,12 +190,12 @@ def run_until(lab, command, text, delay):
         assert text in seen, seen
         # Into the step, which begins after its line.
         time.sleep(delay)
-        _kill_session(process.pid)
+        kill_session(process.pid)
         yield
         print(f"$ until {text!r}\n{seen}{process.stdout.read()}")
 
 
-def _kill_session(session):
+def kill_session(session):
     """Pulumi's official plugins have process groups of their own, and would go on with the step."""
     os.killpg(session, signal.SIGKILL)
     for pid in (int(path.name) for path in Path("/proc").glob("[0-9]*")):
