@@ -146,7 +146,7 @@ def _translate(
     target = goals[-1]
     if any(word.startswith("-") for word in bare_words):
         raise UsageError(_one_form_advice(target))
-    os.environ.update(variables, FROM_MAKE_VARIABLES=" ".join(sorted(variables)))
+    os.environ.update(variables)
     make = _call(goals, bare_words, variables)
     # The checks look for the labs' files in the current folder, where make always has them.
     with chdir(lab_folder()):

@@ -31,6 +31,9 @@ REMOVING: Final = {
     "delete-volume": "deletes a volume's data",
     "restore": "replaces data",
 }
+# With these targets, these variables choose the data that is read or replaced.
+_ON_DATA: Final = ("backup", "restore", "cp", "move", "delete-volume", "update", "failover")
+_CHOOSING_DATA: Final = "APP AT FILE FROM KEEP NO_COPY PHONE TO UNDO VOLUME VOLUMES"
 # The variables with which users choose a part of a lab.
 _NARROWING: Final = [
     name + plural
@@ -107,8 +110,23 @@ def check(target: str, make: MakeCall) -> None:
 
 
 def warnings(target: str, make: MakeCall) -> list[str]:
-    """Returns a warning for each variable that the target does not take. It is no error, because a
-    script may pass the same variables to several targets, or have variables of its own."""
+    """Returns warnings about variables that the user may not mean."""
+    return [*_not_taken(target, make), *_from_environment(target, make)]
+
+
+def _from_environment(target: str, make: MakeCall) -> list[str]:
+    return [
+        f"`make {target}` takes {name}={make.value(name)} from the environment; "
+        f"if you do not mean that, run `unset {name}`"
+        for variable in (TARGETS[target] if target in _ON_DATA else ())
+        if (name := variable.name) in _CHOOSING_DATA.split() and name not in make.given
+        if any(variable.words(make))
+    ]
+
+
+def _not_taken(target: str, make: MakeCall) -> list[str]:
+    """A variable that the target does not take is no error, because a script may pass the same
+    variables to several targets, or have variables of its own."""
     known = {name for other in TARGETS for name in _variables_of(other)}
     used = {name for goal in (target, *make.goals) for name in _variables_of(goal)}
     # Scripts pass YES to any target, in case it asks.

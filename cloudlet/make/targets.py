@@ -99,6 +99,8 @@ _PHONE: Final = _argument("PHONE")
 _SERVICE: Final = _argument("SERVICE")
 # Limits a target that also works without it.
 _ONLY_APP: Final = Variable("APP", "optional argument", from_environment=False)
+# The same for a command with another optional argument, from which it could not be told.
+_NAMED_APP: Final = _option("APP", from_environment=False)
 
 # The targets that run the command with the same name. `command` has the few special cases.
 TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
@@ -209,8 +211,8 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     ],
     "backup-test": [],
     "restore": [
-        _argument("FILE", optional=True),
-        _ONLY_APP,
+        _option("FILE"),
+        _NAMED_APP,
         *map(_option, ("VOLUMES", "PHONE", "AT")),
         *map(_flag, ("LIST", "IMAGES", "YES")),
         _flag("KEEP", from_environment=False),
@@ -229,7 +231,7 @@ def _variables(target: str, make: MakeCall) -> list[Variable]:
     """Returns the variables that a target passes on. All goals share one command line, so in
     `make add up APP=wiki`, the name is only for `add`."""
     variables = TARGETS[target]
-    if _ONLY_APP not in variables or not _ONLY_APP.words(make):
+    if not {_ONLY_APP, _NAMED_APP}.intersection(variables) or not _ONLY_APP.words(make):
         return [*variables]
     names = [variable.name for variable in variables]
     is_of_other_goal = any(_argument("APP") in TARGETS.get(goal, ()) for goal in make.goals)
@@ -243,7 +245,7 @@ def _variables(target: str, make: MakeCall) -> list[Variable]:
             and make.value("VOLUMES")
         )
     ):
-        return [variable for variable in variables if variable != _ONLY_APP]
+        return [variable for variable in variables if variable.name != "APP"]
     return [variable for variable in variables if variable.name != "SERVICE"]
 
 

@@ -1,4 +1,3 @@
-import os
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -38,6 +37,8 @@ class _Request:
 @command(Section.DATA)
 @click.argument("file", default="", type=click.Path(readable=False))
 @app_argument.argument
+@click.option("--file", "named_file", default="", help="FILE, even with a stack's name.")
+@click.option("--app", "named_app", multiple=True, help="APP, even if a file has that name.")
 @options.volumes
 @options.phone_option("Use this phone's copy.")
 @click.option("--at", default="", help="Use the last backup up to 2026-12-01T08:00, or 12h ago.")
@@ -50,6 +51,8 @@ def run(  # noqa: PLR0913  one for each option
     *,
     file: str,
     app: tuple[str, ...],
+    named_file: str,
+    named_app: tuple[str, ...],
     volumes: str,
     phone: str,
     at: str,
@@ -69,12 +72,13 @@ def run(  # noqa: PLR0913  one for each option
     that `up` replaced in a folder's volume.
     """
     _refuse_empty({"at": at, "volumes": volumes, "phone": phone})
+    _refuse_empty({"named_file": named_file})
     if app or volumes:
         _refuse_empty({"file": file})
-    if not app and _is_makes_app(file):
-        context = click.get_current_context()
-        file = context.params["file"] = ""
-        app = app_argument.checked(context, (os.environ["APP"],))
+    if named_file or named_app:
+        if file:
+            raise OperationError("write FILE and APP either as arguments or as options")
+        file, app = named_file, app_argument.checked(click.get_current_context(), named_app)
     elif not volumes and _names_stack(file):
         file, app = "", (file, *app)
     volumes = app_argument.volumes(app, volumes)
@@ -110,20 +114,13 @@ def _refuse_empty(values: Mapping[str, str]) -> None:
     for name, value in values.items():
         is_given = context.get_parameter_source(name) is ParameterSource.COMMANDLINE
         if is_given and not app_argument.names([value]):
-            shown = "FILE" if name == "file" else f"--{name}"
+            shown = "FILE" if name == "file" else f"--{name.removeprefix('named_')}"
             raise OperationError(f"{shown} is empty; give it a value, or leave it out")
 
 
-def _is_makes_app(word: str) -> bool:
-    """Without FILE, make passes APP first, and leaves it in the environment."""
-    is_given = "APP" in os.environ.get("FROM_MAKE_VARIABLES", "").split()
-    return is_given and word == os.environ.get("APP") and not os.environ.get("FILE")
-
-
 def _names_stack(word: str) -> bool:
-    """Returns whether the first argument is APP. make leaves its FILE in the environment."""
-    is_file = Path(word).is_file() or word == os.environ.get("FILE")
-    return not is_file and re.fullmatch(r"[\w-]+", word) is not None
+    """Returns whether the first argument is APP."""
+    return not Path(word).is_file() and re.fullmatch(r"[\w-]+", word) is not None
 
 
 def _keep_present_data(request: _Request) -> None:

@@ -45,9 +45,8 @@ def test_restore_tells_an_application_from_a_file(restored, typed, expected):
     assert restored == [expected]
 
 
-def test_makes_file_is_never_taken_for_an_application(restored, monkeypatch):
-    monkeypatch.setenv("FILE", "notes")
-    assert cli.main(["restore", "notes"]) == 0
+def test_makes_file_is_never_taken_for_an_application(restored):
+    assert cli.main(["restore", "FILE=notes"]) == 0
     assert restored == [("notes", "")]
 
 

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from cloudlet.make.__main__ import main
-from cloudlet.make.checks import check
+from cloudlet.make.checks import check, warnings
 from cloudlet.make.targets import TARGETS, MakeCall, UsageError, command
 from tests.support.command_reference import ROOT
 
@@ -155,7 +155,7 @@ def arguments(line, level="1", **environment):
 
 @pytest.mark.parametrize("target", ["up", "preview", "ps", "logs", "restart", "backup", "restore"])
 def test_app_names_one_application_but_only_on_the_command_line(target):
-    assert [*filter(None, arguments(f"{target} APP=wiki"))] == ["wiki"]
+    assert {*arguments(f"{target} APP=wiki")} - {"", "--app"} == {"wiki"}
     assert "wiki" not in arguments(target, APP="wiki")
 
 
@@ -167,7 +167,7 @@ def test_app_names_one_application_but_only_on_the_command_line(target):
         ("start ps APP=wiki", "1", []),
         ("start logs APP=wiki SERVICE=wiki_web", "1", ["wiki_web"]),
         ("backup APP=wiki VOLUMES=shop", "2", ["--volumes", "shop"]),
-        ("stop restore APP=wiki FILE=f.age", "1", ["f.age", "wiki"]),
+        ("stop restore APP=wiki FILE=f.age", "1", ["--file", "f.age", "--app", "wiki"]),
     ],
 )
 def test_a_line_that_had_a_meaning_without_app_keeps_it(line, level, expected):
@@ -229,3 +229,15 @@ def test_an_application_after_stack_is_answered_with_app(target):
 def test_exported_volumes_do_not_take_the_place_of_a_typed_app(level):
     call = MakeCall(environment_of("restore APP=notes", level) | {"VOLUMES": "wiki"})
     assert "notes" in command("restore", call)
+
+
+@pytest.mark.parametrize(
+    ("target", "name"),
+    [("restore", "FILE"), ("restore", "AT"), ("backup", "VOLUMES"), ("update", "UNDO")],
+)
+def test_the_environment_chooses_no_data_without_a_word(target, name):
+    exported = MakeCall(environment_of(f"{target} APP=notes", "1") | {name: "1"})
+    typed = MakeCall(environment_of(f"{target} APP=notes {name}=1", "1"))
+    (warning,) = warnings(target, exported)
+    assert f"{name}=1 from the environment" in warning
+    assert warnings(target, typed) == []

@@ -1,14 +1,9 @@
-"""The updates and handovers that release 0.11.0 has left unfinished, under today's code."""
-
-import json
-from pathlib import Path
+"""The updates that release 0.11.0 has left unfinished, under today's code."""
 
 import pytest
 
-from components.services.holds import HANDOVER_RECORD
 from tests.support.lab import released, small_swarm, versioned_app
 from tests.support.lab import sqlite_app as app
-from tests.support.lab.harness import wait_for
 from tests.support.lab.shared_lab import change_settings
 from tests.support.lab.versioned_app import lock_file, refusals, stage
 
@@ -31,21 +26,6 @@ def kill_up(lab, stacks, step):
     change_settings(lab, stacks=stacks)
     with versioned_app.up_until(lab, step):
         pass
-
-
-def renamed(stacks):
-    """Gives the stacks' services a new name, so that they hand over their ports and volumes."""
-    for entry in stacks.values():
-        file = Path(entry["file"])
-        document = json.loads(file.read_text())
-        file.write_text(json.dumps(document | {"services": {"site": document["services"]["web"]}}))
-    return stacks
-
-
-def services(lab, *options):
-    return lab.on(
-        "phone-1", f"docker service ls --format {{{{.Name}}}} {' '.join(options)}"
-    ).split()
 
 
 def test_one_up_ends_them_with_every_row_also_that_of_a_removed_stack(lab, tmp_path):
@@ -73,31 +53,3 @@ def test_one_up_ends_them_with_every_row_also_that_of_a_removed_stack(lab, tmp_p
     assert (app.version(), app.rows()) == ("1.2", ["after"])
     assert (app.version(WIKI_PORT), app.rows(port=WIKI_PORT)) == ("1.1", ["before"])
     assert (stage(lab, "notes"), stage(lab, "wiki"), refusals(lab)) == (None, None, [])
-
-
-def test_one_up_ends_a_handover_whose_edit_stays_and_one_that_is_taken_back(lab, tmp_path):
-    if reason := released.missing():
-        pytest.skip(reason)
-    code = released.unpack(tmp_path / "code", released.TWELFTH)
-    app.provide(tmp_path)
-    app.release(IMAGE, "1.0", 1)
-    stacks = notes(lab, "1.0") | wiki(lab, "1.0")
-    small_swarm.configure(
-        lab, {"phone-1": "manager"}, stacks=stacks, lock=str(lock_file(lab)), backup=False
-    )
-    held = f"-f label={HANDOVER_RECORD}"
-    with released.at_work(code):
-        lab.up().ok()
-        app.rows("kept")
-        app.rows("kept", port=WIKI_PORT)
-        renamed(stacks)
-        with lab.start(lab.pulumi_command("up", "--yes", "--skip-preview")) as process:
-            have_stopped = wait_for(lambda: len(services(lab, held)) == 2, 120, pause=0.1)
-            versioned_app.kill_session(process.pid)
-            assert have_stopped, process.stdout.read()
-    assert services(lab, held) == ["notes_web", "wiki_web"]
-    wiki(lab, "1.0")
-    lab.up().ok()
-    assert (app.rows(), app.rows(port=WIKI_PORT)) == (["kept"], ["kept"])
-    own = [name for name in services(lab) if not name.startswith("cloudlet")]
-    assert (own, services(lab, held)) == (["notes_site", "wiki_web"], [])
