@@ -34,7 +34,8 @@ same command: `make move VOLUME=notes_db PHONE=phone-2 YES=1`. For what has no m
 variable, a clone has `.venv/bin/python -m cloudlet`. `make refresh up` takes `FORCE` and `YES`.
 
 `cloudlet` also accepts make's form, as in `cloudlet status JSON=1`, but not mixed with arguments or
-options. As with make, such a line takes further variables from the environment. make expands `$$`,
+options. As with make, such a line takes further variables from the environment, with a warning
+if one chooses data. make expands `$$`,
 `$(NAME)` and `${NAME}`, unless the value also has a lone `$`. `cloudlet` expands nothing.
 
 Every command takes `--debug` (`DEBUG=1`), which

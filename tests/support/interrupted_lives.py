@@ -18,6 +18,7 @@ import pytest
 from cloudlet.operations.updates import undo, update
 from cloudlet.operations.volumes import open_updates
 from components.base.errors import CloudletError
+from components.services.readiness.convergence import ENDED_LABEL
 from components.stacks.rollouts import rollout
 from components.storage.downgrades import downgrade_inputs
 from components.storage.updates import journal
@@ -25,6 +26,9 @@ from tests.support.imitated_rollouts import LabWithRollouts
 
 APP, WORKER, OTHER = "acme/app", "acme/worker", "acme/other"
 RELEASES = 6
+EDITS = ["tag"] * 5 + ["revert", "remove", "stop", "stack", "service"]
+# The share of the edits that the owner takes back after their command.
+REVERTED = 0.25
 # The services beside the application. Only `worker` and `api` acknowledge writes.
 COMPANIONS = ("db", "migrate", "setup", "worker", "api")
 # About how many changes the updates make, from that of a small stack to a large one's rollback.
@@ -97,7 +101,7 @@ class Life(LabWithRollouts):
                 self.acknowledged.setdefault(written, set()).add(row)
 
     def edit(self):
-        match self.chance.choice(["tag"] * 5 + ["revert", "remove", "stop", "stack", "service"]):
+        match self.chance.choice(EDITS):
             case "tag":
                 self.release = min(self.release + 1, RELEASES - 1)
             case "revert":
@@ -113,6 +117,7 @@ class Life(LabWithRollouts):
         self.write_files()
 
     def step(self):
+        files = self.name, self.server, self.release, self.is_removed, self.is_stopped
         for _ in range(self.chance.choice([0, 1, 1, 1, 2])):
             self.edit()
         others = [] if self.is_removed else [self.undo, self.resume_unattended]
@@ -124,6 +129,9 @@ class Life(LabWithRollouts):
         self.check_data()
         self.serve()
         self.time += self.chance.choice([1, 600])
+        if self.chance.random() < REVERTED:
+            self.name, self.server, self.release, self.is_removed, self.is_stopped = files
+            self.write_files()
 
     def undo(self):
         try:
@@ -162,12 +170,17 @@ class Life(LabWithRollouts):
         for name, release, schema in self.starts:
             assert release >= schema, f"{name} has started on data of a newer version"
 
+    def is_kept_ended(self, name):
+        return name.endswith("_setup") and ENDED_LABEL in self.swarm.get(name, {}).get("Labels", ())
+
     def end(self):
         self.tell("the last up")
         has_failed = self.up()
         self.check_data()
         assert not journal.read_all(self.machines["a"]), "an update outlives the next up"
         wanted = [] if self.is_stopped else downgrade_inputs.declared(self.specs.values())
+        # A completed task is not repeated for a handover.
+        wanted = [it for it in wanted if not self.is_kept_ended(it)]
         idle = [name for name in wanted if name not in self.tasks]
         assert not idle or (has_failed and self.name in "".join(self.said)), f"{idle} do not run"
         if not has_failed:

@@ -2,6 +2,9 @@
 
 import pytest
 
+from components.handover import resuming
+from components.services import holds
+from components.stacks.rollouts import rollout_changes
 from components.storage.updates import decision, interrupted, services
 from components.storage.updates.data_check import DataCheck
 from components.storage.updates.decision import Cancel, Continue, Keep, RollBack
@@ -32,6 +35,9 @@ MISTAKES = {
     "forgets the users of a continued trial": instead(Continue, lambda it: Continue(it, False)),
     "starts services that lack their new image": (services, "postpone", lambda *_: []),
     "leaves the journal of a removed stack": (DataCheck, "end_removed", lambda *_: None),
+    "leaves a held service stopped": (holds, "awaits_rollout", lambda _: False),
+    "trusts the state after a kill": (rollout_changes, "has_unrecorded_spec", lambda *_: False),
+    "starts a service beside its successor": (resuming, "obstacle", lambda *_: ""),
 }
 
 
