@@ -9,7 +9,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from cloudlet.pulumi_run import process
 from cloudlet.pulumi_run.events import Event
@@ -27,9 +27,6 @@ from .board import Board
 from .fallback import Fallback
 from .lines import Ending, Message
 lazy from .screen import Screen
-
-if TYPE_CHECKING:
-    from .screen import Screen
 
 _COMMAND_NAMES: Final = {"destroy": "down"}
 # A line of the program's error, which the question itself replaces (storage/gates.py).

@@ -17,8 +17,6 @@ from components.run import shared
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from rich.console import Console
-
 # The marks of progress rows: a symbol, the symbol in ASCII, and its style.
 DONE_MARK: Final = ("✔", "+", "green")
 FAILED_MARK: Final = ("✘", "x", "bold red")

@@ -2,15 +2,11 @@
 
 import re
 from datetime import datetime
-from typing import TYPE_CHECKING
 from zoneinfo import ZoneInfo
 
 lazy from cronsim import CronSim, CronSimError
 
 from .model import Schedule
-
-if TYPE_CHECKING:
-    from cronsim import CronSim
 
 _NICKNAMES = {
     "@hourly": "0 * * * *",

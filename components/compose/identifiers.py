@@ -34,7 +34,7 @@ ONE_WRITER_LABEL = "cloudlet.one-writer"
 ACCEPT_LABEL = "cloudlet.accept"
 # Marks a service to which an update's rollback gave its old definition. It has the image tried.
 ROLLED_BACK_LABEL = "cloudlet.rolled-back"
-# Says which definition a rollout has sent last (see stacks/rollouts/rollout_changes.py).
+# Says which spec a rollout has sent last (see stacks/rollouts/rollout_changes.py).
 SENT_LABEL = "cloudlet.sent"
 # A scheduled job has these labels, and its container has RUN_LABEL (see services/jobs.py).
 SCHEDULE_LABEL = "cloudlet.schedule"

@@ -121,7 +121,11 @@ def _from_make(given: list[str]) -> list[str]:
     goals = [word for word in given if "=" not in word]
     make = MakeCall({**variables, "FROM_MAKE_VARIABLES": " ".join(variables)})
     return goals + [
-        word for variable in TARGETS.get(goals[-1], ()) for word in variable.words(make) if word
+        word
+        for variable in TARGETS.get(goals[-1], ())
+        for word in variable.words(make)
+        # FILE is also the first argument of `restore`.
+        if word and (goals[-1], word) != ("restore", "--file")
     ]
 
 

@@ -88,6 +88,8 @@ def describe(command, parent, elsewhere):
     make = " ".join(["make", target, *(f"{name}=…" for name in arguments)])
     if any(one.name == "APP" and one.kind == "optional argument" for one in known):
         make = make.replace(" APP=…", "") + f"` or `make {target} APP=…"
+    if target == "restore":
+        make = "make restore FILE=…` or `make restore APP=…"
     is_group = isinstance(command, click.Group)
     has_target = target in (*TARGETS, "ready")
     # A variable can also stand for a subcommand, as GET does for `secret get`.

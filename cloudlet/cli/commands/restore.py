@@ -34,11 +34,24 @@ class _Request:
     stack: str
 
 
+def _give_argument(context: click.Context, option: click.Parameter, value: object) -> None:
+    if value == "":
+        raise click.UsageError("FILE is empty; give it a value, or leave it out")
+    if value:
+        context.default_map = {**(context.default_map or {}), option.opts[0].lstrip("-"): value}
+
+
+# An option in the place of an argument. With those, make passes its variables by name.
+_by_name = partial(click.option, is_eager=True, expose_value=False, callback=_give_argument)
+
+
 @command(Section.DATA)
 @click.argument("file", default="", type=click.Path(readable=False))
 @app_argument.argument
-@click.option("--file", "named_file", default="", help="FILE, even with a stack's name.")
-@click.option("--app", "named_app", multiple=True, help="APP, even if a file has that name.")
+@_by_name(
+    "--file", "named_file", type=click.Path(readable=False), help="FILE, even with a stack's name."
+)
+@_by_name("--app", "named_app", multiple=True, help="APP, even if a file has that name.")
 @options.volumes
 @options.phone_option("Use this phone's copy.")
 @click.option("--at", default="", help="Use the last backup up to 2026-12-01T08:00, or 12h ago.")
@@ -51,8 +64,6 @@ def run(  # noqa: PLR0913  one for each option
     *,
     file: str,
     app: tuple[str, ...],
-    named_file: str,
-    named_app: tuple[str, ...],
     volumes: str,
     phone: str,
     at: str,
@@ -72,14 +83,12 @@ def run(  # noqa: PLR0913  one for each option
     that `up` replaced in a folder's volume.
     """
     _refuse_empty({"at": at, "volumes": volumes, "phone": phone})
-    _refuse_empty({"named_file": named_file})
     if app or volumes:
         _refuse_empty({"file": file})
-    if named_file or named_app:
-        if file:
-            raise OperationError("write FILE and APP either as arguments or as options")
-        file, app = named_file, app_argument.checked(click.get_current_context(), named_app)
-    elif not volumes and _names_stack(file):
+    named = click.get_current_context().default_map or {}
+    if named.get("file", file) != file or named.get("app", app) != app:
+        raise OperationError("write FILE and APP once, either as arguments or as options")
+    if not (volumes or named) and _names_stack(file):
         file, app = "", (file, *app)
     volumes = app_argument.volumes(app, volumes)
     request = _Request(
@@ -114,7 +123,7 @@ def _refuse_empty(values: Mapping[str, str]) -> None:
     for name, value in values.items():
         is_given = context.get_parameter_source(name) is ParameterSource.COMMANDLINE
         if is_given and not app_argument.names([value]):
-            shown = "FILE" if name == "file" else f"--{name.removeprefix('named_')}"
+            shown = "FILE" if name == "file" else f"--{name}"
             raise OperationError(f"{shown} is empty; give it a value, or leave it out")
 
 

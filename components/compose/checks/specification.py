@@ -21,7 +21,6 @@ from components.compose.yaml_text import Value
 from .published import schema, service_keys
 
 if TYPE_CHECKING:
-    from jsonschema import Draft202012Validator
     from jsonschema.exceptions import ValidationError
 
 _KINDS = {

@@ -291,7 +291,7 @@ def _is_behind(olds: RolloutOutputs, news: RolloutInputs) -> bool:
     if news.get(PREVIEW) is not False:
         return False
     service = cached(("services", news["swarm_id"]), read, RUN_SECONDS).get(news["service"])
-    return service is not None and rollout_changes.has_unrecorded_spec(olds, service)
+    return service is not None and rollout_changes.is_unrecorded(olds, service)
 
 
 def _roll_out(olds: RolloutOutputs | None, news: RolloutInputs) -> dict[str, Any]:
@@ -309,8 +309,10 @@ def _roll_out(olds: RolloutOutputs | None, news: RolloutInputs) -> dict[str, Any
             match action:
                 case Send(spec=spec, restarts=restarts, rolls_back=rolls_back):
                     rolls_back &= _send(manager, news, spec, service, handover, restarts=restarts)
+                    outs["sent"] = rollout_changes.label_of(spec)
                 case Resume(rolls_back=rolls_back):
                     rollout_wait.resume_update(manager, service, rolls_back=rolls_back)
+                    outs["sent"] = rollout_changes.label_of(service["Spec"])
                     if olds and not action.has_new_spec:
                         outs["spec"] = olds.get("spec")
         rollout_wait.wait_or_roll_back(
@@ -385,9 +387,9 @@ def _job_id(manager: Engine, olds: RolloutOutputs | None, news: RolloutInputs) -
     """Returns the id of a job, or "" for a service. The docker provider cannot create a job."""
     if not news.get("job"):
         return ""
-    # A run that was to make it a service may have deleted it.
     if olds and olds["spec_digest"] == news["spec_digest"] and not rollout_changes.is_forced(news):
         return olds.get("docker_id", "")
+    # A run that was to make it a service may have deleted it.
     return _own_job(manager, labelled(news), news.get("login", ""))
 
 
@@ -398,7 +400,7 @@ def _observe(
     service: ServiceObject,
     trial: Trial | None,
 ) -> Running:
-    name, changed = news["service"], changed_keys(labelled(news), service["Spec"])
+    name, changed = news["service"], changed_keys(whole_numbers(news["spec"]), service["Spec"])
     needs_health = news.get("may_end") if olds else changed
     was_healthy = bool(needs_health) and rollout_wait.was_healthy(manager, service, trial)
     if was_healthy and not olds:

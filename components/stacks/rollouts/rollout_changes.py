@@ -1,25 +1,29 @@
 """Decides from a rollout's old and new inputs what it must send. Does no I/O.
 
 Pulumi saves a rollout's inputs only when it has succeeded. If the edit of a killed or failed one is
-taken back, the rollout seems unchanged. So each spec says in a label which inputs it is from.
+taken back, the rollout seems unchanged. So each spec has a label with its hash, and the
+rollout records that label.
 """
 
+import json
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from components.base.slow_hash import slow_hash
 from components.compose.identifiers import ROLLED_BACK_LABEL, SENT_LABEL
 from components.compose.units import whole_numbers
 from components.dynamic.props import DRIFT
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.services import holds
+from components.services.holds import Hold
 from components.services.readiness.convergence import is_kept_ended
-from components.services.sending import replicas_of
 from components.services.specs import one_time
 from components.services.specs.drift import changed_keys, differ_in_default_check, moved_proxy
 from components.services.specs.fingerprints import digest_at
+from components.storage.volumes.anonymous_volumes import MOVING_FROM
 
-from . import rollout_drift, rollout_restarts
+from . import rollout_restarts
 from .rollout_props import HANDOVER, RolloutInputs, RolloutOutputs, has_spec, trial_of
 
 
@@ -73,6 +77,9 @@ def decide(old: RolloutOutputs | None, new: RolloutInputs, running: Running) -> 
     must_send = restarts or running.is_renewed or has_login
     if old and not must_send and _stays_ended(old, new, running):
         one_time.mark_ended(spec)
+    elif old and not (must_send or is_edited) and _is_held_although_ended(new, running.service):
+        one_time.mark_ended(spec)
+        must_send = True
 
     applies_spec = old is None or must_send or _applies_spec(old, new, running.service)
     if applies_spec and (must_send or changed_keys(spec, present)):
@@ -84,42 +91,26 @@ def decide(old: RolloutOutputs | None, new: RolloutInputs, running: Running) -> 
 def labelled(props: RolloutInputs) -> ServiceSpec:
     """Returns the spec to send."""
     spec = whole_numbers(props["spec"])
-    spec["Labels"] = spec.get("Labels", {}) | {SENT_LABEL: _label(props)}
+    digest = slow_hash(json.dumps(spec, sort_keys=True).encode(), props["service"], 10_000)[:16]
+    spec["Labels"] = spec.get("Labels", {}) | {SENT_LABEL: f"{digest} {_form(props)}"}
     return spec
 
 
-def has_unrecorded_spec(old: RolloutOutputs, service: ServiceObject) -> bool:
-    """Returns whether a rollout that has not succeeded has left its spec on the service. The label
-    alone may be outdated, because a new definition with the same spec is not sent."""
-    running = service["Spec"]
-    if _label_of(running) in ("", _label(old)) or is_kept_ended(service):
-        return False
-    return (
-        bool(rollout_drift.drifted_keys(old, running))
-        or replicas_of(service) != old["replicas"]
-        or (
-            "spec" in old
-            and _has_other_form(old, running)
-            and differ_in_default_check(old["spec"], running)
-        )
-    )
+def label_of(spec: ServiceSpec) -> str:
+    """Returns what the output ``sent`` records of a service's spec; empty without the label."""
+    return (spec.get("Labels") or {}).get(SENT_LABEL, "")
 
 
-def _label(props: RolloutInputs | RolloutOutputs) -> str:
-    # The digest ignores the other two.
-    return f"{props['spec_digest']} {props['replicas']:.0f} {_form(props)}"
+def is_unrecorded(old: RolloutOutputs, service: ServiceObject) -> bool:
+    """Returns whether a rollout that has not succeeded has changed the service. It stops one whose
+    unnamed data moves before it sends a spec."""
+    labels = service["Spec"].get("Labels") or {}
+    has_changed = label_of(service["Spec"]) != old.get("sent", "") or MOVING_FROM in labels
+    return has_changed and not is_kept_ended(service) and Hold.MOVE not in labels
 
 
-def _form(props: RolloutInputs | RolloutOutputs) -> str:
+def _form(props: RolloutInputs) -> str:
     return "compose" if "storage" in props else "file"
-
-
-def _label_of(running: ServiceSpec) -> str:
-    return (running.get("Labels") or {}).get(SENT_LABEL, "")
-
-
-def _has_other_form(props: RolloutInputs | RolloutOutputs, running: ServiceSpec) -> bool:
-    return _label_of(running).rpartition(" ")[2] not in ("", _form(props))
 
 
 def new_digest(olds: Mapping[str, Any], news: RolloutInputs) -> str | None:
@@ -163,7 +154,8 @@ def is_new_version(olds: RolloutOutputs, news: RolloutInputs) -> bool:
 def _changes_default_check(new: RolloutInputs, running: ServiceSpec) -> bool:
     """Returns whether the stack has changed between ``file:`` and ``compose:``, perhaps in an
     unfinished run. Only under ``compose:`` does an unhealthy container keep running."""
-    is_converted = new.get(HANDOVER, {}).get("is_converted") or _has_other_form(new, running)
+    has_other_form = label_of(running).rpartition(" ")[2] not in ("", _form(new))
+    is_converted = new.get(HANDOVER, {}).get("is_converted") or has_other_form
     return is_converted and differ_in_default_check(new["spec"], running)
 
 
@@ -182,7 +174,7 @@ def _applies_spec(old: RolloutOutputs, new: RolloutInputs, service: ServiceObjec
     tasks, as after a restore or a change of the managers."""
     if any(old.get(key) != new.get(key) for key in ("spec_digest", "replicas", DRIFT)):
         return True
-    if is_forced(new) or is_first_spec(old, new) or has_unrecorded_spec(old, service):
+    if is_forced(new) or is_first_spec(old, new) or is_unrecorded(old, service):
         return True
     labels = service["Spec"].get("Labels", {})
     if holds.HANDOVER_RECORD in labels:
@@ -203,3 +195,9 @@ def _stays_ended(old: RolloutOutputs, new: RolloutInputs, running: Running) -> b
     # A stop takes the service's replicas and ports, and adds labels.
     differences = {*changed_keys(spec, present)} - {"deploy.mode", "ports", "deploy.labels"}
     return differences.union(changed_keys(spec, whole_numbers(old["spec"]))) <= {"networks"}
+
+
+def _is_held_although_ended(new: RolloutInputs, service: ServiceObject) -> bool:
+    """Returns whether a completed service only needs to lose a hold that has stopped nothing."""
+    is_held = not {Hold.NEWER_DATA, Hold.RENEWAL}.isdisjoint(holds.of(service["Spec"]))
+    return is_held and is_in_update(new) and is_kept_ended(service)

@@ -36,7 +36,6 @@ class _CommonProps(SwarmProps):
     may_end: NotRequired[str]
     job: NotRequired[str]
     later_names: NotRequired[list[str]]
-    storage: NotRequired[dict[str, Any]]  # only under `compose:`
 
 
 class RolloutInputs(_CommonProps):
@@ -55,6 +54,7 @@ class RolloutInputs(_CommonProps):
     trial: NotRequired[TrialProps]
     backed_up: NotRequired[list[str]]
     needs: NotRequired[list[str]]
+    storage: NotRequired[dict[str, Any]]  # only under `compose:`
     image_volumes: NotRequired[dict[str, Any]]
     built: NotRequired[bool]
     image_name: NotRequired[str]
@@ -70,6 +70,7 @@ class RolloutOutputs(_CommonProps):
     parts: NotRequired[dict[str, str]]
     file_digest: NotRequired[str]
     docker_id: NotRequired[str]  # of a job
+    sent: NotRequired[str]  # the label that the service had afterwards
     attempt: NotRequired[str]  # see ``handover/service_plan.py``
     drift: NotRequired[str]
     drifted_keys: NotRequired[list[str]]

@@ -25,7 +25,7 @@ from . import in_swarm, on_phones, replacing
 from .scan_model import MOVED
 
 # The label of a service that is stopped while its data moves. It names the data's phone.
-_MOVING_FROM = "cloudlet.unnamed-data-on"
+MOVING_FROM = "cloudlet.unnamed-data-on"
 
 
 def refuse_stop(
@@ -87,7 +87,7 @@ def carry_over(
     """
     name, mounts = new["Name"], {mount["Target"]: mount for mount in mounts_of(new)}
     holder = f"cloudlet-keeps-{name}"
-    resumed = inspect_service(manager, name)["Spec"].get("Labels", {}).get(_MOVING_FROM, "")
+    resumed = inspect_service(manager, name)["Spec"].get("Labels", {}).get(MOVING_FROM, "")
     host, unnamed = _of_task(manager, hosts, name)
     if resumed in hosts:
         host, unnamed = hosts[resumed], _held(hosts[resumed], holder, name)
@@ -113,7 +113,7 @@ def carry_over(
     replacing.check_room([*targets.values()])
     if not resumed:
         _hold(host, holder, unnamed)
-        label = {_MOVING_FROM: host.name}
+        label = {MOVING_FROM: host.name}
         update_spec(manager, f"/services/{name}", lambda spec: spec["Labels"].update(label))
     drain(manager, name)
     for data, target in targets.items():

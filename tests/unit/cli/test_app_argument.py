@@ -106,13 +106,6 @@ def test_a_restore_without_a_file_takes_no_mistake_for_all_volumes(restored, cap
     assert restored == []
 
 
-def test_an_exported_app_does_not_turn_a_file_into_an_application(restored, monkeypatch):
-    monkeypatch.setenv("APP", "x.age")
-    assert cli.main(["restore", "x.age"]) == 0
-    assert restored == [("x.age", "")]
-
-
-def test_a_recipe_that_names_more_than_makes_app_loses_no_application(restored):
-    os.environ.update(APP="notes", FROM_MAKE_VARIABLES="APP")
-    assert cli.main(["restore", "notes", "wiki"]) == 0
-    assert restored == [("", "notes wiki")]
+def test_restore_refuses_a_file_that_is_named_twice(restored):
+    assert cli.main(["restore", "--file", "x.age", "y.age"]) != 0
+    assert restored == []

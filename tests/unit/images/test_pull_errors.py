@@ -80,8 +80,14 @@ def test_after_no_such_image_the_phone_pulls_once_for_the_reason(talk, monkeypat
     monkeypatch.setattr(rollout_wait, "resume", lambda *_, **__: None)
     monkeypatch.setattr(pull_errors, "host_of", {"phone-1": HOST}.get)
     monkeypatch.setattr(pull_errors, "engine", lambda _: nullcontext(phone))
-    props = {"service": "s", "service_id": "id", "spec": spec, "login": "key", **ACCESS}
-    props |= {"spec_digest": "1", "replicas": 1}
+    props = {
+        "service": "s",
+        "service_id": "id",
+        "spec": spec,
+        "login": "key",
+        "replicas": 1,
+        **ACCESS,
+    }
     with pytest.raises(PhoneError) as caught:
         rollout.RolloutProvider().create({**props, "start_seconds": 0, "takes_back": True})
     assert words in str(caught.value)

@@ -5,10 +5,11 @@ from copy import deepcopy
 import pytest
 
 from components.compose.identifiers import ROLLED_BACK_LABEL, SENT_LABEL
-from components.services.holds import HANDOVER_RECORD
+from components.services.holds import HANDOVER_RECORD, Hold
 from components.services.specs import one_time
 from components.stacks.rollouts.rollout_changes import Resume, Running, Send, decide
 from components.stacks.rollouts.rollout_restarts import MARK
+from components.storage.volumes.anonymous_volumes import MOVING_FROM
 
 
 def spec(image="web:1", replicas=1, network="a", **container):
@@ -38,13 +39,13 @@ def send(sent=None, *, restarts=False, rolls_back=False):
     return Send(spec=sent or spec(), restarts=restarts, rolls_back=rolls_back)
 
 
-LAST = {"spec": spec(), "spec_digest": "1", "replicas": 1}
+LAST = {"service": "s_web", "spec": spec(), "spec_digest": "1", "replicas": 1}
 EDITED = {"spec": spec("web:2"), "spec_digest": "2"}
 FORCED = {"handover": {"is_forced": True}}
 NEW_NETWORK = {"spec": spec(network="b"), **FORCED}
 IN_TRIAL = {"trial": {"is_forced": True}}
 HANDED_OVER = {HANDOVER_RECORD: "{}"}
-OTHER = {SENT_LABEL: "2 1 file"}
+OTHER = {SENT_LABEL: "2 file"}
 WAIT = Resume(has_new_spec=False, rolls_back=False)
 HAS_IT = Resume(has_new_spec=True, rolls_back=False)
 
@@ -70,9 +71,15 @@ ROWS = {
     "stopped by a handover": ({}, {}, marked(spec(replicas=0), HANDED_OVER), {}, send()),
     "an unfinished run's spec": ({}, {}, marked(spec("web:2"), OTHER), {}, send()),
     "an unfinished run's replicas": ({}, {}, marked(spec(replicas=2), OTHER), {}, send()),
-    "an outdated label": ({}, {}, marked(spec(), OTHER), {}, WAIT),
+    "an unfinished run's network": ({}, {}, marked(spec(network="b"), OTHER), {}, send()),
+    "an unfinished run's equal spec": ({}, {}, marked(spec(), OTHER), {}, HAS_IT),
+    "an unfinished move of unnamed data": (
+        *({}, {}, marked(spec(replicas=0), {MOVING_FROM: "phone-1"}), {}),
+        send(),
+    ),
+    "a completed task with a hold": ({}, IN_TRIAL, ended({Hold.RENEWAL: "0"}), {}, send(ended())),
     "a manual change of what was sent": (
-        *({}, {}, marked(spec("own"), {SENT_LABEL: "1 1 file"}), {}),
+        *({"sent": "2 file"}, {}, marked(spec("own"), OTHER), {}),
         WAIT,
     ),
     "a completed task after an unfinished run": ({}, {}, ended(OTHER), {}, WAIT),

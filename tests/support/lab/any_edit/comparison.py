@@ -36,7 +36,7 @@ def objects(lists: Mapping[str, Any]) -> Objects:
         found[kind, f"{name} (a second one)" if (kind, name) in found else name] = value
 
     for service in lists["services"]:
-        # A new definition with the same spec is not sent, and leaves the old label.
+        # Its hash has the ids of networks, which differ from lab to lab.
         labels = {
             key: it for key, it in service["Spec"].get("Labels", {}).items() if key != SENT_LABEL
         }

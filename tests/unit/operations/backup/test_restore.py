@@ -461,7 +461,6 @@ def with_stopped_stack(world, monkeypatch, spec):
     for name, service in services.items():
         stack = service["Spec"]["Labels"][NAMESPACE_LABEL]
         props = {"service": name, "spec": deepcopy(service["Spec"]), "spec_digest": "1"}
-        props["replicas"] = 1
         world.backup.state["deployment"]["resources"] += [
             {"urn": name, "type": dynamic("Rollout"), "inputs": props, "outputs": {**props}},
             {

@@ -61,14 +61,7 @@ class Swarm(Manager):
 
 
 def roll_out(swarm, *, is_new):
-    props = {
-        "service": NAME,
-        "spec": swarm.wanted,
-        "start_seconds": 0,
-        "takes_back": True,
-        "spec_digest": "2",
-        "replicas": 1,
-    }
+    props = {"service": NAME, "spec": swarm.wanted, "start_seconds": 0, "takes_back": True}
     ports, handover = rollout_wait.VersionPorts(), ServiceHandover(swarm, NAME, None)
     rollout_wait.wait_or_roll_back(
         swarm, props, ports, handover, None, rolls_back=not is_new, was_running=not is_new

@@ -36,7 +36,7 @@ MISTAKES = {
     "starts services that lack their new image": (services, "postpone", lambda *_: []),
     "leaves the journal of a removed stack": (DataCheck, "end_removed", lambda *_: None),
     "leaves a held service stopped": (holds, "awaits_rollout", lambda _: False),
-    "trusts the state after a kill": (rollout_changes, "has_unrecorded_spec", lambda *_: False),
+    "trusts the state after a kill": (rollout_changes, "is_unrecorded", lambda *_: False),
     "starts a service beside its successor": (resuming, "obstacle", lambda *_: ""),
 }
 
