@@ -21,6 +21,8 @@ from cloudlet.pulumi_run.process import INTERRUPTED, SIGNALLED
 from cloudlet.simulator import configuration
 from cloudlet.simulator.topology import SimulatedLab
 from cloudlet.terminal.printing import plain, say
+from components.base.errors import CloudletError
+from components.compose.identifiers import PROXY_STACKS
 from components.project import run_log
 from components.project.folder import lab_folder
 from components.project.hints import DEFAULT_STACK, hint
@@ -29,6 +31,7 @@ from components.project.run_options import RunOptions
 from components.project.selection import is_simulated
 from components.state.saved_state import UnreadableStateError
 lazy from cloudlet.operations.lifecycle import after_up, unfinished_down
+lazy from cloudlet.operations.plan import limited
 lazy from cloudlet.operations.plan.limited import LimitedRun
 lazy from cloudlet.simulator import commands as simulator
 lazy from components.state import secrets
@@ -86,14 +89,31 @@ def deploy(
     stack: str,
     options: RunOptions | None = None,
     *,
+    app: str = "",
     yes: bool = False,
     verbose: bool = False,
     unattended: bool = False,
 ) -> int:
     """Runs `pulumi up`, without the steps around it in :func:`up`. Returns the exit code.
-    ``options`` are those of the `update` that starts this run."""
-    options = replace(options or RunOptions(), unattended=unattended)
-    status = _deploy(PulumiRun(stack=stack, verbose=verbose, options=options), yes=yes)
+    ``options`` are those of the `update` that starts this run. With ``app``, all other edits wait.
+    """
+    only = None
+    # The proxy is made from the hostnames of all stacks, so it cannot be deployed alone.
+    if app and app not in PROXY_STACKS:
+        try:
+            only = limited.prepare(PulumiStack(name=stack, config_file=_lab_file(stack)), [app])
+        except CloudletError as error:
+            # `update` must put its lock file back, as after any other failure of the run.
+            say(error, file=sys.stderr)
+            run_log.failure("pulumi preview", error)
+            return 1
+    limit = only.limit.dump() if only else ""
+    options = replace(options or RunOptions(), unattended=unattended, limit=limit)
+    watch = PulumiRun(stack=stack, verbose=verbose, options=options)
+    watch.exclusions = only.arguments if only else ()
+    status = _deploy(watch, yes=yes)
+    for note in only.notes if only and status == 0 else ():
+        say(note)
     return 1 if status is None else status
 
 

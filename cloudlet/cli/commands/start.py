@@ -10,5 +10,5 @@ from cloudlet.cli.root import Section, command
 @options.verbose
 @options.stack
 def run(app: str, yes: bool, verbose: bool, stack: str) -> int:
-    """Undo `stop` in the lab's file, and run `up`."""
+    """Undo `stop` in the lab's file, and deploy only that stack."""
     return stopping.set_and_deploy(stack, app, stopped=False, yes=yes, verbose=verbose)

@@ -6,6 +6,7 @@ from cloudlet import lifecycle
 from cloudlet.cli import completers, options, prepare, questions
 from cloudlet.cli.root import Section, command, echo
 from cloudlet.operations.errors import OperationError
+from components.compose.identifiers import PROXY_STACKS
 from components.project.hints import hint, option_hint
 from components.project.own_program import is_own_program
 
@@ -58,8 +59,10 @@ def run(
             )
         return 0
     prepare.deployment(lab.stack)
-    questions.before_up(lab.stack, yes=yes)
-    deploy = partial(lifecycle.deploy, stack, yes=yes, verbose=verbose)
+    if app in PROXY_STACKS:
+        # Only the proxy's update deploys the whole lab.
+        questions.before_up(lab.stack, yes=yes)
+    deploy = partial(lifecycle.deploy, stack, app=app, yes=yes, verbose=verbose)
     with running_lab.locked(lab, app, deploy, echo, seconds) as opened:
         try:
             if keep:

@@ -9,9 +9,13 @@ import pytest
 
 from cloudlet import lifecycle
 from cloudlet.errors import SetupError
+from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle import after_up
+from cloudlet.operations.plan import limited
 from cloudlet.simulator import commands as simulator
 from components.project.layout import Layout
+from components.project.run_limit import Limit, parse
+from components.project.run_options import RunOptions
 
 OUTPUTS = '{"pages": {"The shop": "http://h:8888"}}'
 
@@ -166,6 +170,39 @@ def test_only_a_person_is_asked_the_programs_question(monkeypatch, has_terminal,
     monkeypatch.setattr("sys.stdin.isatty", lambda: has_terminal)
     monkeypatch.setattr("builtins.input", lambda _: answer)
     assert (lifecycle.deploy("school", yes=yes), seen) == (int("deployed" not in runs), runs)
+
+
+@pytest.fixture
+def runs(monkeypatch):
+    """The arguments and options of each run of Pulumi."""
+    seen = []
+    monkeypatch.setattr("sys.stdin.isatty", lambda: False)
+    monkeypatch.setattr(
+        lifecycle, "pulumi", lambda *words, watch: seen.append((words, watch.options)) or 0
+    )
+    return seen
+
+
+def test_the_deployment_of_an_application_leaves_other_edits_out(monkeypatch, runs, capsys):
+    def prepare(_lab, names):
+        limit = Limit(stacks=names, declared=names)
+        return limited.LimitedRun(limit=limit, arguments=["--exclude=a"], plan=None, waiting=["a"])
+
+    monkeypatch.setattr(limited, "prepare", prepare)
+    assert lifecycle.deploy("school", RunOptions(updating="notes"), app="notes") == 0
+    ((words, options),) = runs
+    assert (words[-1], options.updating) == ("--exclude=a", "notes")
+    assert parse(options.limit).waits("a")
+    assert "The edits of a wait" in capsys.readouterr().out
+
+
+def test_an_application_that_cannot_be_deployed_alone_changes_nothing(monkeypatch, runs, capsys):
+    def refuse(*_):
+        raise OperationError("notes cannot be deployed alone")
+
+    monkeypatch.setattr(limited, "prepare", refuse)
+    assert (lifecycle.deploy("school", app="notes"), runs) == (1, [])
+    assert "cannot be deployed alone" in capsys.readouterr().err
 
 
 def with_state(root, name, resources):

@@ -97,7 +97,7 @@ def test_an_interrupted_update_that_has_served_stays_and_ignores_a_different_sta
     assert stage(notes) == "trying"
     write(notes, "1.0", absent={"image": f"{IMAGE}:no-such-tag"})
     done = update(notes, "notes", "--seconds=1").ok()
-    assert "`up` has failed, but notes is deployed" in done.output
+    assert "The edits of absent wait" in done.output
     assert stage(notes) is None
     assert_serves(notes, "1.2", ["ada", "bob", "eve"])
 

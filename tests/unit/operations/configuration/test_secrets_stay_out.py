@@ -121,7 +121,6 @@ def test_stop_also_keeps_a_new_env_file_out_of_git(lab, monkeypatch):
     for module in (prepare, stopping):
         monkeypatch.setattr(module, "current_layout", lambda: Mock(root=lab.root))
     monkeypatch.setattr(prepare, "stack", lambda _: lab)
-    monkeypatch.setattr(stopping.questions, "before_up", Mock())
     monkeypatch.setattr(stopping.lifecycle, "deploy", Mock())
     stopping.set_and_deploy(lab.name, "notes", stopped=True, yes=True, verbose=False)
     git(lab, "add", ".")
@@ -503,7 +502,7 @@ def test_a_secret_in_a_build_argument_is_refused(lab, key, args):
         "environment: {A: '${ENCRYPTION_PRIMARY_KEY}'}",
         "environment: {ADMIN_TOKEN: '${GONE}'}",
         "environment: ['SECRET_KEY_BASE=${GONE}${TOO}']",
-        "environment: {A: '${NONE:-$STRIPE_KEY}'}",
+        "environment: {A: '${NONE:-$SIGNING_KEY}'}",
         "environment: {URL: 'postgres://me:${GONE}@db/notes'}",
         "environment: {URL: 'host=db password=${GONE} user=me'}",
         "command: 'redis-server --requirepass \"${GONE}\"'",
