@@ -191,7 +191,7 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     "drill-reboot": [_PHONE, _SECONDS, _YES],
     "lock": [],
     "recover": [_PHONE, _YES],
-    "volumes": [],
+    "volumes": [_WIDE],
     "cp": [
         _argument("FROM"),
         _argument("TO"),

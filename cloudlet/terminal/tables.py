@@ -21,23 +21,32 @@ Rows = Sequence[Sequence[str]]
 
 
 def table(
-    rows: Rows, *, optional: Sequence[str] = (), indent: str = "", wide: bool = False
+    rows: Rows,
+    *,
+    optional: Sequence[str] = (),
+    indent: str = "",
+    wide: bool = False,
+    splits_words: bool = True,
 ) -> list[str]:
     """Formats the rows as lines. Each column is as wide as its widest cell.
 
     If the table is too wide for the terminal, the columns whose headings are listed in ``optional``
     are dropped in that order, until it fits. If it is still too wide, cells wrap. A command with
-    such columns must offer ``--wide``, which sets ``wide`` and keeps each row whole.
+    such columns must offer ``--wide``, which sets ``wide`` and keeps each row whole. Without
+    ``splits_words``, the rows also stay whole if wrapping would split a name that users must type.
     """
     if not sys.stdout.isatty():
         return [indent + line for line in whole(rows)]
     width = shutil.get_terminal_size().columns - len(indent)
     rows = [[printing.plain(cell) for cell in row] for row in rows]
-    return [indent + line for line in (whole(rows) if wide else fitted(rows, width, optional))]
+    lines = whole(rows) if wide else fitted(rows, width, optional, splits_words=splits_words)
+    return [indent + line for line in lines]
 
 
-def fitted(rows: Rows, width: int, optional: Sequence[str] = ()) -> list[str]:
-    """Formats the rows as lines of at most ``width`` characters, by the rules of :func:`table`."""
+def fitted(
+    rows: Rows, width: int, optional: Sequence[str] = (), *, splits_words: bool = True
+) -> list[str]:
+    """Formats the rows for lines of ``width`` characters, by the rules of :func:`table`."""
     hidden: list[str] = []
     for heading in optional:
         if heading in rows[0] and _width(rows) > width:
@@ -46,7 +55,9 @@ def fitted(rows: Rows, width: int, optional: Sequence[str] = ()) -> list[str]:
             hidden.append(heading)
     # Other characters may be two columns wide, which only Rich measures.
     is_simple = all(cell.isascii() and "\n" not in cell for row in rows for cell in row)
-    lines = whole(rows) if is_simple and _width(rows) <= width else _wrapped(rows, width)
+    must_split = sum(_longest_words(rows)) + len(_GAP) * (len(rows[0]) - 1) > width
+    is_whole = (is_simple and _width(rows) <= width) or (must_split and not splits_words)
+    lines = whole(rows) if is_whole else _wrapped(rows, width)
     if hidden:
         lines.append(printing.wrapped(f"{option_hint('wide')} adds: {', '.join(hidden)}", width))
     return lines
@@ -54,6 +65,13 @@ def fitted(rows: Rows, width: int, optional: Sequence[str] = ()) -> list[str]:
 
 def _widths(rows: Rows) -> list[int]:
     return [max(len(row[column]) for row in rows) for column in range(len(rows[0]))]
+
+
+def _longest_words(rows: Rows) -> list[int]:
+    return [
+        max((len(word) for row in rows for word in row[column].split()), default=0)
+        for column in range(len(rows[0]))
+    ]
 
 
 def _width(rows: Rows) -> int:
@@ -71,10 +89,7 @@ def whole(rows: Rows) -> list[str]:
 
 def _wrapped(rows: Rows, width: int) -> list[str]:
     # A name or an address must stay in one piece, so prose wraps first.
-    words = [
-        max((len(word) for row in rows for word in row[column].split()), default=0)
-        for column in range(len(rows[0]))
-    ]
+    words = _longest_words(rows)
     room = width - len(_GAP) * (len(words) - 1)
     widths: Sequence[int | None] = [None] * len(words)
     full = _widths(rows)

@@ -36,7 +36,7 @@ class _Row(NamedTuple):
     last_write: str = "-"
 
 
-def listing(lab: DeployedLab) -> str:
+def listing(lab: DeployedLab, *, wide: bool = False) -> str:
     """Returns the output of `cloudlet volumes`."""
     homes = find_homes(lab, measured=inventory.ALL)
     copied = (
@@ -46,7 +46,7 @@ def listing(lab: DeployedLab) -> str:
     )
     archives = set_aside_files.find(homes.answering)
     of_updates = update_copies.find(homes.answering)
-    text = report(homes, copied, incomplete.find(homes.answering), archives, of_updates)
+    text = report(homes, copied, incomplete.find(homes.answering), archives, of_updates, wide=wide)
     if not lab.configured.backup and homes.groups:
         reason = backup_status.why_none(lab.configured)
         text += f"\nThe phones make no backups, because {reason}."
@@ -63,6 +63,8 @@ def report(
     unfinished: Iterable[incomplete.IncompleteCopy] = (),
     archives: Iterable[set_aside_files.Archive] = (),
     of_updates: Sequence[update_copies.UpdateCopy] = (),
+    *,
+    wide: bool = False,
 ) -> str:
     """Formats the volumes' copies as a table, followed by a line for each problem."""
     listed = [copy for copy in homes.scan.all_copies if _is_listed(copy)]
@@ -75,7 +77,9 @@ def report(
     rows += _unused_backup_rows(rows, backups)
     rows += [_leftover_row(leftover) for leftover in leftovers]
 
-    lines = table([COLUMNS, *sorted(rows)]) if rows else ["The lab has no volume."]
+    lines = ["The lab has no volume."]
+    if rows:
+        lines = table([COLUMNS, *sorted(rows)], wide=wide, splits_words=False)
     lines += _phone_problems(homes.scan)
     lines += _volume_problems(homes)
     set_aside = {(copy.name, copy.phone) for copy in listed if copy.name}

@@ -185,7 +185,7 @@ def test_update_does_not_advise_a_services_name_for_app():
         ("ps PHONE=x", "1", "`make ps` ignores PHONE; it has SERVICE APP JSON WIDE"),
         ("backup-test VOLUME=x", "1", "`make backup-test` ignores VOLUME; leave it out"),
         ("add APP=x SANDBOX=1", "1", f"`make add` has no SANDBOX, {PASSED}; it has APP NAME YES"),
-        ("volumes SIZE=1", "1", f"`make volumes` has no SIZE, {PASSED}"),
+        ("volumes SIZE=1", "1", f"`make volumes` has no SIZE, {PASSED}; it has WIDE"),
         ("add APP=x SANDBOX=1", "2", ""),
         ("up CLOUDLET_OFFLINE=1 https_proxy=x NO_COLOR=1 TZ=UTC PYTHON=python3", "1", ""),
         ("ps PHONE=x", "2", ""),

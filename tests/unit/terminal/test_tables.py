@@ -71,3 +71,9 @@ def test_no_line_is_too_wide_and_no_letter_is_lost(rows, width):
     assert max(map(cell_len, lines)) <= width
     for letter in "ab語":
         assert "".join(lines).count(letter) == sum(it.count(letter) for row in rows for it in row)
+
+
+@pytest.mark.parametrize("width", range(10, 70, 7))
+def test_names_that_must_be_typed_stay_in_one_piece_at_any_width(width):
+    words = {word for line in fitted(ROWS, width, splits_words=False) for word in line.split()}
+    assert words == {word for row in ROWS for cell in row for word in cell.split()}

@@ -266,6 +266,17 @@ def test_the_question_of_a_move_without_a_copy_names_the_newer_writes():
         assert ("restart its clients afterwards" in question) is (phone == "c")
 
 
+@pytest.mark.parametrize("columns", ["40", "60", "100"])
+def test_volumes_splits_no_name_in_a_narrow_terminal(monkeypatch, columns):
+    copies = (live("a", **SERVING), set_aside("c"))
+    found = homes.Homes(groups=[GROUP], scan=scan(*copies, agreed="2 a b -"), hosts={}, swarm_id="")
+    piped = listing.report(found, [])
+    monkeypatch.setenv("COLUMNS", columns)
+    monkeypatch.setattr("sys.stdout.isatty", lambda: True)
+    assert sorted(listing.report(found, []).split()) == sorted(piped.split())
+    assert listing.report(found, [], wide=True) == piped
+
+
 def test_volumes_lists_each_copy():
     copies = (live("a", **SERVING), snapshot("b"), plain("c", generation=0), set_aside("c"))
     found = homes.Homes(groups=[GROUP], scan=scan(*copies, agreed="2 a b -"), hosts={}, swarm_id="")
