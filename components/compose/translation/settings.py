@@ -94,7 +94,7 @@ def _restart(name: str, draft: Draft, *, is_awaited: bool) -> None:
     if node is None and "restart_policy" not in entries(service, "deploy"):
         draft.without_restart.add(name)
     if node is not None and node.value in ("no", False):
-        draft.note('services that run once, because of restart: "no"', name)
+        draft.note(_ONCE, name)
     elif is_awaited and (node is None or node.value in ("always", "unless-stopped")):
         put(service, path, mapping(draft.places[name], condition="on-failure"))
     elif name in draft.without_restart:

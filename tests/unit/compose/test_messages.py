@@ -81,14 +81,24 @@ def test_the_plan_says_which_tasks_a_volume_holds_together(load):
     assert "app_a, app_b run on one phone, because of app_one" in second
 
 
-def test_notes_appear_only_for_a_new_or_changed_stack(load, monkeypatch):
+def test_a_migration_has_one_note(load):
+    web = {
+        "restart": "always",
+        "depends_on": {"job": {"condition": "service_completed_successfully"}},
+    }
+    (note,) = load({"job": {"restart": "no"}, "web": web}).specs["app"].notes
+    assert "one-time services" in note
+
+
+def test_notes_appear_only_when_they_have_changed(load, monkeypatch):
     spec, printed, inputs = load({"web": {}}).specs["app"], [], {}
     state = [{"type": "pulumi-python:dynamic/cloudlet:Compatibility", "inputs": inputs}]
     monkeypatch.setattr(program_state, "if_readable", lambda: state)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
     monkeypatch.setattr(pulumi, "info", printed.append)
     edited = replace(spec, services={"web": replace(spec.services["web"], replicas=2)})
-    for each, count in ((spec, 1), (spec, 1), (edited, 2), (edited, 2)):
+    other = replace(edited, notes=("a different note",))
+    for each, count in ((spec, 1), (spec, 1), (edited, 1), (other, 2), (other, 2)):
         inputs["noted"] = notes.print_if_new(each, Placeholders())
         assert len(printed) == count
 
