@@ -20,6 +20,7 @@ _VARIANT: Final = re.compile(r"(?i)[_-](?:hash|base64|b64|hex)$|[_-]?[0-9]{1,3}$
 _NO_CREDENTIAL: Final = re.compile(
     r"(?i)(?<![a-z])(?:pub|public|publishable|allow|enable|disable|use)[_-]"
     r"|(?<![a-z])(?:site|cache|sort|routing|partition)[_-]key$"
+    r"|(?<![a-z])(?:max|min)[_-](?:(?:in|out)put[_-])?token$"
 )
 _SWITCH: Final = re.compile(r"(?i)|[01]|yes|no|true|false|on|off")
 # Passwords may contain / and @. A port with a path, as in http://host:80/@me, is none.

@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from typing import cast
 
 from . import secret_marks, secret_places
-from .checks import empty_settings, specification
+from .checks import empty_settings, specification, unset_credentials
 from .checks.stand_ins import STAND_INS, warn_of_stand_ins
 from .folders import releases
 from .folders.data_folders import KnownFolder
@@ -32,7 +32,6 @@ from .sections import (
     check_key_positions,
     check_versions,
     last_entries,
-    refuse_empty_credentials,
     without_extensions,
 )
 from .services import FileContext, service
@@ -99,12 +98,7 @@ def load_files(
     check_versions(parts)
     replaced = replacements(parts)
     parts = without_replaced(parts, replaced)
-    refuse_empty_credentials(node for part in parts for node in part.values())
-    written = (node for nodes in appearances(parts, "services").values() for node in nodes)
-    empty_settings.refuse(
-        (node.entries() for node in written if node.is_mapping),
-        (node for nodes in appearances(parts, "volumes").values() for node in nodes),
-    )
+    _refuse_unset_variables(parts)
     for section in (node for part in parts for node in part.values() if node.is_mapping):
         for entry in section.entries().values():
             warn_of_stand_ins(entry.entries() if entry.is_mapping else {})
@@ -115,6 +109,17 @@ def load_files(
     report_closed_ports(spec, translated, draft)
     report.raise_problems()
     return replace(spec, replaced=replaced, warnings=report.all_warnings(), notes=draft.notes())
+
+
+def _refuse_unset_variables(parts: Sequence[Part]) -> None:
+    layers = (node for nodes in appearances(parts, "services").values() for node in nodes)
+    services = [node.entries() for node in layers if node.is_mapping]
+    others = (node for part in parts for key, node in part.items() if key != "services")
+    unset_credentials.refuse(services, others)
+    declared = appearances(parts, "volumes")
+    empty_settings.refuse(
+        services, [(key, node) for key, nodes in declared.items() for node in nodes]
+    )
 
 
 def load_compose(
@@ -203,6 +208,10 @@ def _stack(
     )
     services = {name: service(nodes, name, around) for name, nodes in entries.items()}
     services = share_builds(services, entries)
+    optional = {
+        name: unset_credentials.review_environment(services[name], nodes, variables)
+        for name, nodes in entries.items()
+    }
     used = {attachment.network for member in services.values() for attachment in member.attachments}
     own_networks = last_entries(parts, "networks")
     for key in sorted(used):
@@ -246,6 +255,7 @@ def _stack(
         tag_variables=tag_variables(entries),
         warnings=report.all_warnings(),
         unset_variables=tuple(report.unset),
+        optional_credentials={name: unset for name, unset in optional.items() if unset},
         secret_values=frozenset(_secrets_beside_services(parts, services.values())),
         secret_files=frozenset(report.secret_files),
         shadowing=report.shadowing,

@@ -406,6 +406,10 @@ class StackSpec:
     secret_files: frozenset[str] = field(default=frozenset(), repr=False, compare=False)
     # The variables that the files use, but that have no value.
     unset_variables: tuple[str, ...] = field(default=(), repr=False, compare=False)
+    # By service, the environment's entries that lack an optional credential, with its variable.
+    optional_credentials: Mapping[str, Mapping[str, str]] = field(
+        default_factory=dict[str, Mapping[str, str]], repr=False, compare=False
+    )
     # The lab-wide secrets that replace a different value of an env file, each with that file.
     shadowing: Mapping[str, str] = field(default_factory=dict[str, str], repr=False, compare=False)
     secret_places: SecretPlaces = field(default_factory=SecretPlaces, repr=False, compare=False)

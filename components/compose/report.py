@@ -100,6 +100,8 @@ class Report:
     ignored: dict[Diagnostic, None] = field(default_factory=dict[Diagnostic, None])
     # For each undefined variable, whether a file uses it without braces.
     unset: dict[str, bool] = field(default_factory=dict[str, bool])
+    # Under `compose:`, the entries of `environment` that are only the name of an unset variable.
+    left_out: dict[str, None] = field(default_factory=dict[str, None])
     # The entries of `environment` that a .env could fill, in a project that has none.
     unfilled: set[str] = field(default_factory=set[str])
     # The total length of the interpolated strings of each file.
@@ -202,9 +204,8 @@ class Report:
         return (*(one_line(line) for line in together if line), *map(str, self.warnings))
 
     def _unset_variables(self) -> str:
-        if not self.unset:
+        if not (names := [*(self.unset | self.left_out)]):
             return ""
-        names = list(self.unset)
         what, them = f"variable {names[0]} has", "it"
         if len(names) > 1:
             what, them = f"variables {_list(names)} have", "them"

@@ -1,6 +1,6 @@
 """Merges the sections of several compose files, as ``docker stack deploy -c one -c two`` does."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from components.project.program_terms import setting_name
 
@@ -13,7 +13,6 @@ from .keys.prefixes import BEGINS_WITH
 from .keys.schedules import SCHEDULE
 from .keys.supported_keys import SERVICE_IGNORED, SERVICE_KEYS, SERVICE_REFUSED
 from .node import YamlNode, auto_update_place, is_auto_update
-from .report import VARIABLE_PLACES, as_secret
 from .spelling import nearest
 from .yaml_text import Value
 
@@ -160,22 +159,6 @@ def _report_ignored_schedule(service: Mapping[str, YamlNode]) -> None:
 
 def _children(node: YamlNode | None) -> Mapping[str, YamlNode]:
     return node.entries() if node is not None and node.is_mapping else {}
-
-
-def refuse_empty_credentials(nodes: Iterable[YamlNode]) -> None:
-    """Reports each unset variable in or below ``nodes`` that would leave a credential empty."""
-    for node in nodes:
-        report = node.report
-        for name, near in report.empty_credentials.pop((report.source, node.path), {}).items():
-            typo = f"did you mean {near}? Otherwise " if near else ""
-            report.problem(
-                node.path,
-                f"variable {name} is not defined, so a password, key or token would be empty; "
-                f"{typo}write it {VARIABLE_PLACES}, or {as_secret(name)}. If it may be empty, "
-                f"write ${{{name}:-}}; for the container's own variable, $${name}",
-            )
-        if report.empty_credentials and (node.is_mapping or node.is_list):
-            refuse_empty_credentials(node.entries().values() if node.is_mapping else node.items())
 
 
 def appearances(parts: Sequence[Part], section: str) -> dict[str, list[YamlNode]]:

@@ -15,9 +15,13 @@ from .yaml_text import Value
 class Text(str):
     """An interpolated string. Messages use ``shown``, which is the uninterpolated form if a
     variable is secret. ``keys`` names the Pulumi config keys that define its variables. ``broken``
-    means that interpolation failed with a reported error. ``unset`` lists undefined variables."""
+    means that interpolation failed with a reported error. ``unset`` lists undefined variables.
+    ``marked`` shows their places (:func:`empty_credentials.marked`), and ``has_typo`` says that
+    one of them resembles a defined variable."""
 
     template: str = ""
+    marked: str = ""
+    has_typo: bool = False
     shown: str
     keys: str
     broken: bool
@@ -79,12 +83,12 @@ def _fill(
             places.setdefault(missing, []).append(path)
         text, broken, unset = Text(result.text), bool(result.missing), result.unset
         used = result.used
-        empty = empty_credentials.among(
-            result, value, variables, key=follows, compose=report.compose
-        )
+        text.marked = empty_credentials.marked(result, value, variables, compose=report.compose)
+        empty = empty_credentials.among(result, text.marked, key=follows)
         for variable in unset:
             report.without_value(variable.name, bare=variable.bare)
             if near := misspelt_variable(variable.name, variables):
+                text.has_typo = True
                 report.warn(path, f"variable {variable.name} is not defined; did you mean {near}?")
             if variable.name in empty or (near and is_credential_name(near)):
                 report.empty_credentials.setdefault((report.source, path), {})[variable.name] = near

@@ -7,7 +7,7 @@ is text and no number, the same key twice is an error, and a number with a leadi
 import math
 import re
 from collections.abc import Generator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from decimal import Decimal
 from typing import Any, cast
@@ -27,6 +27,10 @@ _TAG = "tag:yaml.org,2002:"
 _NO_TEXT = "a key must be text; write it in quotes"
 _PORT_AS_KEY = 'write each port as a list item without spaces, as in - "8000:80"'
 _REPLACING = ("!override", "!reset")
+# The line breaks that libyaml counts.
+_LINE_START = re.compile(r"(?<=[\n\x85\u2028\u2029])|(?<=\r)(?!\n)")
+# Each one costs a further scan of the file.
+_MAX_BARE_KEYS = 100
 
 
 class _ComposeLoader(LimitedLoader):
@@ -73,6 +77,7 @@ def parse(
     With ``tagged``, the tags ``!override`` and ``!reset`` are allowed, and their paths are appended
     to that list. Keys with ``!reset`` are left out of the result.
     """
+    text = _with_spaces_after_keys(text)
     with _explained(text, source):
         root = yaml.compose(text, Loader=_ComposeLoader)
         if root is None and tagged is not None:
@@ -86,12 +91,34 @@ def parse_documents(text: str, *, source: str) -> list[Document]:
     """Like :func:`parse`, for a file of ``docker compose``, in which ``---`` may separate several
     documents. Empty ones are left out."""
     documents: list[Document] = []
+    text = _with_spaces_after_keys(text)
     with _explained(text, source):
         for root in _ComposeLoader(text).get_all_nodes():
             tagged: list[tuple[str, ...]] = []
             if (value := _Builder(tagged).build(root)) is not None:
                 documents.append(Document(value=_top_mapping(value, source), tagged=tagged))
     return documents
+
+
+def _with_spaces_after_keys(text: str) -> str:
+    """Turns ``{data:}`` into ``{data: }``. YAML 1.2 allows the first form, but libyaml does not."""
+    for _ in range(_MAX_BARE_KEYS if re.search(r":[,}]", text) else 0):
+        if (colon := _unexpected_colon(text)) is None or not text.startswith((":,", ":}"), colon):
+            break
+        text = f"{text[: colon + 1]} {text[colon + 1 :]}"
+    return text
+
+
+def _unexpected_colon(text: str) -> int | None:
+    """Returns the position of the colon at which libyaml stops, if it does."""
+    # The parser reports any other error.
+    with suppress(yaml.YAMLError, YamlLimitError, ValueError, OverflowError, RecursionError):
+        try:
+            _ComposeLoader(text).get_all_nodes()
+        except yaml.MarkedYAMLError as error:
+            if error.problem == "found unexpected ':'" and (mark := error.problem_mark):
+                return sum(map(len, _LINE_START.split(text)[: mark.line])) + mark.column
+    return None
 
 
 def _top_mapping(value: Value, source: str) -> dict[str, Value]:

@@ -18,20 +18,23 @@ _VALUE_END = re.compile(r"""$|[\s"'&;]""")
 _MAX_LEAD_LENGTH = 200
 
 
-def among(
-    result: Substitution, template: str, variables: Mapping[str, str], *, key: str, compose: bool
-) -> list[str]:
-    """Returns those unset variables of ``result`` that stand for a credential, by their own name
-    or by their place. ``key`` is the name, or the command's option, that ``template`` follows."""
-    unset = [*dict.fromkeys(variable.name for variable in result.unset)]
-    placed: set[str] = set()
-    if unset:
+def marked(
+    result: Substitution, template: str, variables: Mapping[str, str], *, compose: bool
+) -> str:
+    """Returns the text of ``result`` with NAME between two NULs for each unset variable; empty if
+    there is none, or if their places are unknown."""
+    if marks := {variable.name: f"\0{variable.name}\0" for variable in result.unset}:
         # A branch that only a set variable selects may be invalid.
         with suppress(TemplateError):
-            marked = {**variables, **{name: f"\0{name}\0" for name in unset}}
-            placed.update(
-                _whole_credentials(key, substitute(template, marked, compose=compose).text)
-            )
+            return substitute(template, {**variables, **marks}, compose=compose).text
+    return ""
+
+
+def among(result: Substitution, marked_text: str, *, key: str) -> list[str]:
+    """Returns those unset variables of ``result`` that stand for a credential, by their own name
+    or by their place. ``key`` is the name, or the command's option, that the value follows."""
+    unset = dict.fromkeys(variable.name for variable in result.unset)
+    placed = {*_whole_credentials(key, marked_text)}
     return [name for name in unset if name in placed or typed_passwords.is_credential_name(name)]
 
 

@@ -94,6 +94,9 @@ def _written(
                 node.warn("has a space in its name; write NAME=value without spaces around =")
         elif ":" in name:
             node.warn("has no value, so cloudlet leaves it out; in a list, write NAME=value")
+        elif node.report.compose:
+            if (node.report.source, node.path) not in node.report.inserted:
+                node.report.left_out[name] = None
         elif name not in before and name in shown:
             node.report.without_value(name)
     return assigned

@@ -1,6 +1,7 @@
 """Reads published ports, in the short form (``8080:80/tcp``, ranges) and the long one."""
 
 import ipaddress
+import re
 from collections.abc import Iterable, Iterator, Sized
 from typing import Literal
 
@@ -13,6 +14,8 @@ _PROTOCOLS: tuple[Protocol, ...] = ("tcp", "udp", "sctp")
 _HOW = "write 8080:80, 8080:80/udp, 8000-8003:8000-8003 or the long form with target:"
 # Docker starts a process of about 1 MB for each port that a task publishes on its phone.
 _MANY_PORTS = 256
+# The gateways of Docker's default bridge networks, which only a host and its containers reach.
+_BRIDGE = re.compile(r"172\.(1[7-9]|2[0-9]|3[01])\.0\.1")
 
 
 def ports(nodes: Iterable[YamlNode | None]) -> tuple[Port, ...]:
@@ -48,24 +51,35 @@ def closed_ports(nodes: Iterable[YamlNode | None]) -> list[tuple[Port, YamlNode]
 
 def is_open(item: YamlNode) -> bool:
     """Returns whether an item of ``ports`` is for all addresses. Swarm can publish a port in no
-    other way, so one for a loopback address stays closed, and any other address is an error."""
-    place = item.entries().get("host_ip") if item.is_mapping else item
-    if place is None:
+    other way, so one for a loopback address or Docker's bridge stays closed. Any other address is
+    an error, because it is meant for clients on other machines."""
+    if not (written := _written_address(item)):
         return True
-    written = place.scalar() if item.is_mapping else "".join(place.scalar().rsplit(":", 2)[:-2])
-    if not written:
-        return True
+    place = item.entries()["host_ip"] if item.is_mapping else item
     address = _address(written)
     if address is None:
         how = "is not an IP address; write 127.0.0.1, or remove this key"
         how = how if item.is_mapping else f"must start with an IP address; {_HOW}"
         place.problem(f"{place.shown} {how}")
-    elif not (address.is_unspecified or address.is_loopback):
+    elif not (address.is_unspecified or address.is_loopback or bridge_of(item)):
         place.problem(
             "Swarm cannot publish a port on one address only; remove the address to open the port "
             "to the lab's network, or write 127.0.0.1 to keep it closed"
         )
     return address is not None and address.is_unspecified
+
+
+def bridge_of(item: YamlNode) -> str:
+    """Returns the address of an item of ``ports`` if it is that of Docker's bridge; else empty."""
+    written = _written_address(item)
+    return written if _BRIDGE.fullmatch(written) else ""
+
+
+def _written_address(item: YamlNode) -> str:
+    if not item.is_mapping:
+        return "".join(item.scalar().rsplit(":", 2)[:-2])
+    place = item.entries().get("host_ip")
+    return place.scalar() if place else ""
 
 
 def _merged(nodes: Iterable[YamlNode | None]) -> list[tuple[Port, YamlNode]]:

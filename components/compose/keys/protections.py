@@ -19,16 +19,15 @@ _BOOLEANS = {
 _DEFAULT_OR_WEAKER = re.compile(
     r"(seccomp|apparmor|systempaths)[:=]unconfined|seccomp[:=]builtin|apparmor[:=]docker-default"
     r"|(label[:=])?disable|writable-cgroups([:=].*)?"
+    # Docker applies these only with SELinux, which the phones do not run.
+    r"|label[:=](user|role|type|level|filetype):.+"
 )
-_PRIVATE_CGROUPS = (
-    "host",
-    "Swarm cannot choose a cgroup namespace; remove this key. A phone with cgroup v2 gives each "
-    "container a private one",
-)
+# With cgroup v2, as postmarketOS has it, each container gets a private namespace anyway.
+_CGROUPS = ("host|private", "Swarm cannot choose a cgroup namespace; remove this key")
 # For each of these ignored keys: the values that protect nothing, and the error for all others.
 _NAMESPACES = {
-    "cgroup": _PRIVATE_CGROUPS,
-    "cgroupns_mode": _PRIVATE_CGROUPS,
+    "cgroup": _CGROUPS,
+    "cgroupns_mode": _CGROUPS,
     "ipc": (
         "host|private|shareable|(service|container):.*",
         "Swarm gives each container a private IPC namespace with /dev/shm; remove this key, and "

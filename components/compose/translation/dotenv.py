@@ -116,7 +116,8 @@ def _value(
     report.note_stand_ins(name, result.used)
     for used in above.keys() & result.used:
         report.note_shadowing(used, above[used], known)
-    if empty_credentials.among(result, template, known, key=name, compose=True):
+    marked = empty_credentials.marked(result, template, known, compose=True)
+    if empty_credentials.among(result, marked, key=name):
         report.problem(
             place,
             f"{name} uses a variable that has no value, so a password, key or token would be "

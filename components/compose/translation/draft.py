@@ -53,22 +53,24 @@ class Draft:
             self.services[key] = node.entries()
 
     def close(self, service: str, port: Port, item: YamlNode) -> None:
-        """Records that a port is not published, because ``item`` has a loopback address."""
+        """Records that a port is not published, because ``item`` has a local address."""
         self.closed_ports[port] = item
         self.note(
-            "ports for 127.0.0.1 that stay closed; services in the same network reach them",
+            "ports for 127.0.0.1 or Docker's bridge that stay closed; services in the same network "
+            "reach them",
             f"{service}:{port.target}",
         )
 
     def leave_shut(self, service: str, declared: Iterable[Port], opened: Iterable[Port]) -> None:
         """Notes those ``declared`` ports of a service in its phone's own network that the firewall
-        does not open, because they have a loopback address."""
+        does not open, because they have a local address."""
         reachable = {(port.target, port.protocol) for port in opened}
         for port in declared:
             if (port.target, port.protocol) not in reachable:
                 self.note(
-                    "ports for 127.0.0.1 that the firewall does not open; on a phone without a "
-                    "firewall, the application's own bind address decides who reaches them",
+                    "ports for 127.0.0.1 or Docker's bridge that the firewall does not open; on a "
+                    "phone without a firewall, the application's own bind address decides who "
+                    "reaches them",
                     f"{service}:{port.target}",
                 )
 

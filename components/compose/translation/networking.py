@@ -122,7 +122,7 @@ def _ports(name: str, node: YamlNode, draft: Draft) -> YamlNode:
 
 
 def _host_ports(name: str, node: YamlNode, draft: Draft) -> YamlNode:
-    """Returns the ports for the phone's firewall: all but those for a loopback address."""
+    """Returns the ports for the phone's firewall: all but those for a local address."""
     opened: dict[tuple[int, str], tuple[Port, YamlNode]] = {}
     shut: list[Port] = []
     for item in node.items():

@@ -11,6 +11,7 @@ from dataclasses import replace
 from components.compose.identifiers import EARLY_NAME_LABEL, RESTART_UNHEALTHY_LABEL
 from components.compose.keys.labels import is_on
 from components.compose.keys.networks import is_cut_off
+from components.compose.keys.ports import bridge_of
 from components.compose.model import (
     ENDLESS,
     IMAGE_CHECK,
@@ -165,8 +166,8 @@ def _has_several(service: Service) -> bool:
 
 
 def check_closed_ports(spec: StackSpec, draft: Draft) -> None:
-    """Notes the ports that internal networks close, and reports the ports for 127.0.0.1 that a
-    service in the host network would have reached."""
+    """Notes the ports that internal networks close, and reports the closed ports that a service
+    would have reached through its host."""
     for name, service in spec.services.items():
         if service.closed_ports and is_cut_off(service.attachments, spec.networks):
             draft.note(
@@ -174,10 +175,25 @@ def check_closed_ports(spec: StackSpec, draft: Draft) -> None:
             )
         if is_on_host(service, spec):
             _check_calls(name, settings_of(service, spec), draft)
+        _check_bridge_calls(service, spec, draft)
+
+
+def _check_bridge_calls(service: Service, spec: StackSpec, draft: Draft) -> None:
+    for port, place in draft.closed_ports.items():
+        if not (bridge := bridge_of(place)):
+            continue
+        call = rf"({re.escape(bridge)}|host\.docker\.internal)[: ]{port.published}\b"
+        if re.search(call, settings_of(service, spec)):
+            place.problem(
+                "Swarm cannot publish a port on Docker's bridge only, so it stays closed; let "
+                f"{service.name} call this service by name, at port {port.target}"
+            )
 
 
 def _check_calls(name: str, text: str, draft: Draft) -> None:
     for port, place in draft.closed_ports.items():
+        if bridge_of(place):
+            continue
         message = (
             f"Swarm cannot publish a port on 127.0.0.1 only, so {name} cannot reach it from its "
             f"phone's network; remove network_mode from {name} and let it call this service by "

@@ -3,13 +3,13 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from components.compose.checks import empty_settings
+from components.compose.checks import empty_settings, unset_credentials
 from components.compose.checks.stand_ins import warn_of_stand_ins
 from components.compose.folders.bind_mounts import translate_folders
 from components.compose.folders.data_folders import KnownFolder
 from components.compose.node import YamlNode
 from components.compose.report import Report
-from components.compose.sections import Part, refuse_empty_credentials
+from components.compose.sections import Part
 from components.project.program_terms import stack_setting
 
 from .commands import split_commands
@@ -83,14 +83,14 @@ def translate(
         inherit(service, scope, project.scopes["services", name])
     for_contents = _used_contents(draft, project) | dict(scope.variables)
     # Only now, because a value that is overridden, or of an inactive profile, reaches no phone.
-    for keys in (*draft.services.values(), *draft.objects.values()):
-        refuse_empty_credentials(keys.values())
-    empty_settings.refuse(draft.services.values(), draft.objects["volumes"].values())
+    objects = [node for section in draft.objects.values() for node in section.values()]
+    unset_credentials.refuse(draft.services.values(), objects)
+    empty_settings.refuse(draft.services.values(), draft.objects["volumes"].items())
     for name, service in draft.services.items():
         warn_of_stand_ins(service)
         read_env_files(service, places[name], scope, project.scopes["services", name], project)
         split_commands(service)
-    for node in (node for section in draft.objects.values() for node in section.values()):
+    for node in objects:
         warn_of_stand_ins(node.entries() if node.is_mapping else {})
     for name in sorted(report.used & report.origins.keys()):
         if report.origins[name].is_shared:

@@ -68,11 +68,10 @@ def read_env_files(
     environment = {
         name: node if node.value is None else node_like(node, literal(node.scalar()))
         for name, node in (from_files | written).items()
-        # The loader warns of a list item with a colon in place of =.
-        if node.value is not None or ":" in name
     }
     if not any(origin.in_env_file for origin in own.report.origins.values()):
-        own.report.unfilled.update(written.keys() - environment.keys())
+        # The loader warns of a list item with a colon in place of =.
+        own.report.unfilled.update(name for name in written.keys() - known if ":" not in name)
     service["environment"] = node_like(service.get("environment", place), environment)
     if labels := _from_files(items(service, "label_file"), None, own, project):
         service["labels"] = node_like(service["label_file"], labels | entries(service, "labels"))

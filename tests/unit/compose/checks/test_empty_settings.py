@@ -61,3 +61,39 @@ def test_a_whole_option_of_a_volume_may_be_empty(tmp_path, as_compose):
 def test_elsewhere_it_is_empty(tmp_path, as_compose):
     spec = load(tmp_path, as_compose, 'environment: {image: "${X}"}, labels: {user: "${X}"}')
     assert spec.unset_variables == ("X",)
+
+
+DATA = "volumes: {data: {}}"
+
+
+@pytest.mark.parametrize(
+    ("mount", "variables"),
+    [
+        ('"${X}/data:/data"', {}),
+        ('"${X}./data:/data"', {}),
+        ('"${X}other:/data"', {}),
+        ('"data:/data${X}"', {}),
+        ('"${X}data:/srv/${X}data"', {}),
+        ('"${X}data:/data:rw${X}"', {}),
+        ('{type: volume, source: "${X}data", target: "/data${X}"}', {}),
+        ('{type: volume, source: data, target: /data, volume: {subpath: "a${X}"}}', {}),
+        ('{type: bind, source: "${X}data", target: /data}', {}),
+        ('"${VOLUME_PATH}data:/data"', {"VOLUME_PTH": "/mnt/"}),
+    ],
+)
+def test_it_chooses_no_folder_target_or_option_of_a_mount(tmp_path, as_compose, mount, variables):
+    with pytest.raises(ComposeError, match=r"variable \w+ is not defined|is on your computer"):
+        load(tmp_path, as_compose, f"volumes: [{mount}]", DATA, **variables)
+
+
+@pytest.mark.parametrize(
+    "mount",
+    [
+        '"${X}data:/data"',
+        '"${X}data${Y}:${TARGET:-/data}:ro"',
+        '{type: volume, source: "${X}data", target: /data}',
+    ],
+)
+def test_a_mount_of_a_declared_volume_is_accepted(tmp_path, as_compose, mount):
+    (mounted,) = load(tmp_path, as_compose, f"volumes: [{mount}]", DATA).services["web"].mounts
+    assert (mounted.type, mounted.source, mounted.target) == ("volume", "notes_data", "/data")

@@ -35,11 +35,13 @@ def load(request, tmp_path):
         "'127.0.0.1::5432'",
         "'[::1]:5432:5432'",
         "'::1:5432:5432'",
+        "'172.17.0.1:5432:5432'",
+        "{target: 5432, published: 5432, host_ip: 172.18.0.1}",
         "{target: 5432, published: 5432, host_ip: 127.0.0.1, mode: host}",
     ],
 )
 @pytest.mark.parametrize("mode", ["bridge", "host"])
-def test_a_port_for_a_loopback_address_stays_closed(load, port, mode):
+def test_a_port_for_a_loopback_address_or_dockers_bridge_stays_closed(load, port, mode):
     spec = load(f"network_mode: {mode}, ports: [{port}, '0.0.0.0:80:80']")
     web = spec.services["web"]
     assert (*web.ports, *(web.host_ports or ())) == (Port(target=80, published=80),)
@@ -56,6 +58,14 @@ def test_a_call_to_a_closed_port_from_the_phones_network_is_refused(load):
     other = "  db: {image: db, ports: ['127.0.0.1:81:80']}"
     with pytest.raises(ComposeError, match="remove network_mode from web"):
         load("network_mode: host, command: call localhost:81", other)
+
+
+@pytest.mark.parametrize("host", ["172.17.0.1", "host.docker.internal"])
+def test_a_call_to_a_closed_port_of_dockers_bridge_is_refused(load, host):
+    other = "  db: {image: db, ports: ['172.17.0.1:81:80']}"
+    with pytest.raises(ComposeError, match="let web call this service by name, at port 80"):
+        load(f"environment: {{DB: '{host}:81'}}", other)
+    assert load(f"environment: {{DB: '{host}:810'}}", other).warnings == ()
 
 
 def test_a_service_in_the_phones_network_may_call_its_own_loopback_port(load):
@@ -141,6 +151,8 @@ def bridge(option, driver=""):
 BIND = "volumes: [{type: bind, source: /sys, target: /s, bind: {recursive: %s}}]"
 REFUSED = [
     ("ports: ['192.168.8.11:80:80']", "", "ports[0]: Swarm cannot publish a port on one address"),
+    ("ports: ['172.17.0.2:80:80']", "", "ports[0]: Swarm cannot publish a port on one address"),
+    ("ports: ['172.16.0.1:80:80']", "", "ports[0]: Swarm cannot publish a port on one address"),
     ("ports: [{target: 80, host_ip: 'fd00::1'}]", "", "ports[0].host_ip: Swarm cannot publish"),
     ("ports: ['10.0.0.1:80:80'], network_mode: host", "", "ports[0]: Swarm cannot publish"),
     ("ports: ['localhost:80:80'], network_mode: host", "", "must start with an IP address"),
@@ -150,7 +162,7 @@ REFUSED = [
     ("network_mode: none, networks: [default]", "", "network_mode: does not go together"),
     ("security_opt: ['seccomp=strict.json']", "", "security_opt[0]: cloudlet cannot apply"),
     ("security_opt: ['apparmor:strict']", "", "security_opt[0]: cloudlet cannot apply"),
-    ("security_opt: ['label:type:web_t']", "", "security_opt[0]: cloudlet cannot apply"),
+    ("security_opt: ['label:typ:web_t']", "", "security_opt[0]: cloudlet cannot apply"),
     ("security_opt: [no-new-privilege]", "", "security_opt[0]: cloudlet cannot apply"),
     ("security_opt: ['no-new-privileges:yes']", "", "write no-new-privileges:true"),
     ("security_opt: [no-new-privileges: true]", "", "remove the space after its colon"),
@@ -162,8 +174,8 @@ REFUSED = [
     (BIND % "disabled", "", "bind.recursive: cloudlet cannot restrict"),
     (BIND % "readonly", "", "bind.recursive: cloudlet cannot restrict"),
     ("userns_mode: auto", "", "userns_mode: Swarm cannot"),
-    ("cgroup: private", "", "cgroup: Swarm cannot"),
-    ("cgroupns_mode: private", "", "cgroupns_mode: Swarm cannot"),
+    ("cgroup: none", "", "cgroup: Swarm cannot"),
+    ("cgroupns_mode: none", "", "cgroupns_mode: Swarm cannot"),
     ("ipc: none", "", "ipc: Swarm gives"),
     ("pull_policy: never", "", "pull_policy: the phones would pull"),
     ("pull_policy: build", "", "pull_policy: the phones would pull"),
@@ -190,6 +202,9 @@ def test_a_protection_that_swarm_cannot_give_refuses_the_stack(load, web, top, w
     [
         ("security_opt: ['seccomp:unconfined', apparmor=unconfined, 'label:disable']", ""),
         ("privileged: true, pid: host, ipc: host, userns_mode: host, cgroup: host", ""),
+        ("cgroup: private", ""),
+        ("cgroupns_mode: private", ""),
+        ("security_opt: ['label=type:web_t', 'label:level:s0:c1,c2', 'label:user:me']", ""),
         ("pull_policy: always", ""),
         ("", "networks: {other: {external: true, internal: false}}"),
     ],
