@@ -12,11 +12,12 @@ from pydantic import SecretStr
 from cloudlet.lab_file import lab_yaml
 from components import config
 from components.base.errors import CloudletError
-from components.compose import StackSpec, secret_places
+from components.compose import ComposeError, StackSpec, secret_places
 from components.compose.units import parse_duration
 from components.config import plain_secrets
 from components.config.paths import portable
 from components.images import lab_images, registry_login
+from components.images.builds import builder_check
 from components.images.builds.build_context import Context
 from components.images.lab_images import registry_place
 from components.images.registry_place import RegistryPlace
@@ -35,6 +36,7 @@ from components.project import stack_settings
 from components.project.own_program import Form, record_form
 from components.pulumi_compat import is_mocked
 from components.remote.ssh import Host
+from components.stacks import lost_credentials
 from components.storage import planning
 from components.storage.backups import backup_destinations
 from components.storage.backups.backup_destinations import ssh_place
@@ -118,11 +120,14 @@ def read(
 
         def read_only(names: Container[str]) -> tuple[LabStacks, Contexts]:
             some = read_stacks(lab, root, mounts, lock, hostnames, names)
+            if lost := lost_credentials.problems(some.specs.values(), mounts.last):
+                raise ComposeError(tuple(lost))
             first_files = {name: stack.files[0] for name, stack in lab.stacks.items()}
             new_secret_files.ignore(first_files, some.specs, root)
             return some, lab_images.lab_contexts(lab, some.specs, root, lock.rebuilt)
 
         stacks, contexts = other_stacks.read(lab.stacks, read_only)
+        builder_check.check(contexts)
         specs, warnings = stacks.specs, stacks.warnings
         names = host_names.read(lab, stacks)
         warnings = [*warnings, *lab_images.warnings(contexts)]

@@ -16,6 +16,7 @@ from components.config.keywords import check_setting
 from components.config.paths import portable
 from components.dynamic import program_state
 from components.images import lab_images, registry_login
+from components.images.builds import builder_check
 from components.images.registry import Registry
 from components.names import name_variables
 from components.project import http_bind
@@ -28,7 +29,7 @@ from components.storage.folders.stack_paths import StackPaths
 from components.storage.folders.stack_source import StackSource
 from components.swarm import Swarm
 
-from . import data_guard
+from . import data_guard, lost_credentials
 from .beside_lab import offer_for
 from .loading import Surroundings, WantedStack, load_stacks
 from .placeholders import Placeholders, as_text
@@ -124,8 +125,11 @@ def _read(component: str, swarm: Swarm, given: StackKeywords) -> StackArgs:
     try:
         loaded = load_stacks([wanted], around)
         spec = loaded.specs[name]
+        if lost := lost_credentials.problems([spec], mounts.last):
+            raise ComposeError(tuple(lost))
         new_secret_files.ignore({name: source.files[0]}, {name: spec}, source.root)
         contexts = lab_images.contexts({name: source.files[0]}, {name: spec}, source.root, private)
+        builder_check.check(contexts)
     except ComposeError as error:
         raise pulumi.RunError("\n".join(placeholders.explain(error.problems))) from None
     lab.join(loaded)

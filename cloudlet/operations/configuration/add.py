@@ -18,6 +18,7 @@ from components.compose.report import one_line
 from components.config.fields import compose_files
 from components.config.paths import portable
 from components.images import lab_images
+from components.images.builds import builder
 from components.project import template_origin
 from components.project.hints import hint, option_hint
 from components.services import stack_order
@@ -183,7 +184,9 @@ def check(
     loaded = stack_files.read_stacks(lab, root, ImageMounts(last=last))
     specs = loaded.specs
     warnings = [*loaded.warnings, *stack_order.arrange(specs).warnings]
-    lab_images.contexts({name: lab.stacks[name].files[0]}, {name: specs[name]}, root)
+    builds = lab_images.contexts({name: lab.stacks[name].files[0]}, {name: specs[name]}, root)
+    if builds and (reason := builder.why_missing()):
+        lines.append(f"warning: `{hint('up')}` must build {name}, but {reason}")
     spec_warnings = secret_places.masked(spec.warnings, specs.values())
     mine = (f"stacks.{name}:", f"stacks.{name}.")
     lines += [

@@ -236,7 +236,7 @@ class Buildx:
 def find(upload: Callable[[Path, str], object], echo: Echo) -> Buildah | Buildx:
     """Returns buildx if it works, or else buildah. ``upload`` pushes an OCI archive. Raises
     CloudletError if neither is available."""
-    has_buildx = succeeds(["docker", "buildx", "version"]) and succeeds(["docker", "info"])
+    has_buildx = _has_buildx()
     reason = _start_buildx() if has_buildx else ""
     if has_buildx and not reason:
         return Buildx(upload=upload)
@@ -244,13 +244,26 @@ def find(upload: Callable[[Path, str], object], echo: Echo) -> Buildah | Buildx:
         if reason:
             echo(f"{reason}; buildah builds instead")
         return Buildah()
+    raise CloudletError(_lack(reason))
+
+
+def why_missing() -> str:
+    """Returns an error if this computer has no builder, or else "". Starts none."""
+    return "" if shutil.which("buildah") or _has_buildx() else _lack()
+
+
+def _has_buildx() -> bool:
+    return succeeds(["docker", "buildx", "version"]) and succeeds(["docker", "info"])
+
+
+def _lack(buildx_error: str = "") -> str:
     if shutil.which("apt-get"):
         advice = "sudo apt-get install buildah"
-    elif has_buildx:
+    elif buildx_error:
         advice = "make this image available to Docker, or install buildah"
     else:
         advice = "install Docker with its buildx plugin, or buildah"
-    raise CloudletError(f"{reason or 'this computer has no program that builds images'}; {advice}")
+    return f"{buildx_error or 'this computer has no program that builds images'}; {advice}"
 
 
 def _start_buildx() -> str:

@@ -10,8 +10,11 @@ import pulumi
 import pytest
 
 from cloudlet.program import inputs, outputs, plan_guard
+from components.images.builds import builder_check
 from components.phone import Phone
 from components.stack import in_dependency_order
+from components.storage.folders import last_deployment
+from components.storage.folders.image_mounts import ImageMounts
 from tests.support.keys import private_key
 from tests.support.recorder import run
 
@@ -47,6 +50,31 @@ def test_a_stack_is_given_the_labs_secrets_and_its_entry_address(root: Path) -> 
     (web,) = in_dependency_order(lab.stacks["shop"].services)
     assert web.environment == {"TOKEN": "top-secret-token", "HOST": "10.0.0.1"}
     assert lab.secret_values == {"top-secret-token"}
+
+
+def test_a_deployed_password_of_an_account_is_not_replaced_by_none(root, monkeypatch):
+    (root / "stacks/shop.yml").write_text(
+        "services: {web: {image: web:1, environment: [SMTP_PASSWORD]}}"
+    )
+    assert read(root).stacks["shop"].services["web"].environment == {}
+    spec = {"TaskTemplate": {"ContainerSpec": {"Env": ["SMTP_PASSWORD=deployed"]}}}
+    kind = "pulumi-python:dynamic/cloudlet:Rollout"
+    state = [{"type": kind, "inputs": {"service": "shop_web", "spec": spec}}]
+    mounts = ImageMounts(last=last_deployment.parse(state, lambda: state))
+    monkeypatch.setattr(inputs, "_image_mounts", lambda *_: mounts)
+    with pytest.raises(pulumi.RunError, match="would lose the SMTP_PASSWORD"):
+        read(root)
+
+
+def test_a_missing_builder_ends_the_program_before_its_first_resource(root, monkeypatch):
+    (root / "stacks/shop.yml").write_text("services: {web: {build: .}}")
+    (root / "stacks/Dockerfile").write_text("FROM scratch\n")
+    monkeypatch.setattr(builder_check, "_is_real", lambda: True)
+    monkeypatch.setattr(builder_check.program_state, "reader", lambda: tuple)
+    monkeypatch.setattr(builder_check.builder, "why_missing", lambda: "it has no builder")
+    monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
+    with pytest.raises(pulumi.RunError, match="must build shop_web, but it has no builder"):
+        read(root, registry=json.dumps({"phone": "phone-1"}))
 
 
 def test_a_saved_plans_checksums_follow_each_secret_but_not_the_folder(root, tmp_path_factory):
