@@ -26,8 +26,9 @@ _OF_PROVIDER: Final = (
     r"|(?:ACCESS_|API_?|LICENSE_|SECRET_)?KEY|(?:API|CLIENT)_SECRET)"
 )
 _OF_MAIL: Final = r"(?:SMTP|IMAP|E?MAIL|MAILER)(?:_HOST|_AUTH|_RELAY|_USER)?_PASS(?:WORD|WD)?"
-_ACCOUNT: Final = re.compile(rf"(?:^|_)(?:{_OF_PROVIDER}|{_OF_MAIL})$")
-_OWN: Final = re.compile(r"ADMIN|ROOT|WEBHOOK")
+_ACCOUNT: Final = re.compile(rf"(?:^|_)(?:{_OF_PROVIDER}|{_OF_MAIL}|TEMPORAL_CLIENT_KEY)$")
+# A Sentry server signs its own sessions with SENTRY_SECRET_KEY.
+_OWN: Final = re.compile(r"ADMIN|ROOT|WEBHOOK|SENTRY_SECRET")
 _MAIL_URL: Final = re.compile(r"smtps?(?:\+\w+)?://\S*")
 # By the end of an image's name, the credentials whose general name hides that they are optional.
 _OF_IMAGE: Final = (
@@ -35,6 +36,8 @@ _OF_IMAGE: Final = (
     ("vaultwarden/server", "ADMIN_TOKEN"),
     # It registers the server with its maker's cloud.
     ("rocket.chat", "REG_TOKEN"),
+    # Without it, n8n derives one from its encryption key.
+    ("n8nio/n8n", "N8N_USER_MANAGEMENT_JWT_SECRET"),
 )
 
 

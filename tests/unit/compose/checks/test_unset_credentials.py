@@ -54,7 +54,7 @@ def spellings(name):
             "TELEGRAM_SECRET_TOKEN",
             "GITHUB_SECRET",
         ),
-        *("WEBHOOK_GITHUB_TOKEN", "AWS_SECRET_ACCESS_KEY"),
+        *("WEBHOOK_GITHUB_TOKEN", "AWS_SECRET_ACCESS_KEY", "SENTRY_SECRET_KEY"),
     ],
 )
 def test_a_credential_that_may_guard_the_service_needs_a_value(load, name):
@@ -90,7 +90,8 @@ def test_a_misspelt_name_of_an_account_is_refused(load):
     [
         *("SMTP_PASSWORD", "N8N_SMTP_PASS", "EMAIL_HOST_PASSWORD", "GITEA__mailer__PASSWD"),
         *("MAPBOX_TOKEN", "OPENAI_API_KEY", "STRIPE_SECRET_KEY", "GOOGLE_CLIENT_SECRET"),
-        *("TELEGRAM_BOT_TOKEN", "CF_DNS_API_TOKEN", "OPENAI_MAX_TOKEN"),
+        *("TELEGRAM_BOT_TOKEN", "CF_DNS_API_TOKEN", "OPENAI_MAX_TOKEN", "TEMPORAL_CLIENT_KEY"),
+        "SENTRY_AUTH_TOKEN",
     ],
 )
 def test_an_account_somewhere_else_needs_no_value(load, name):
@@ -110,6 +111,7 @@ def test_the_url_of_a_mail_server_needs_no_password(load):
     [
         ("vaultwarden/server:1.36.0", "ADMIN_TOKEN"),
         ("registry.example.org/rocketchat/rocket.chat:8", "REG_TOKEN"),
+        ("n8nio/n8n:latest", "N8N_USER_MANAGEMENT_JWT_SECRET"),
     ],
 )
 def test_an_images_optional_token_needs_a_value_only_in_other_images(load, image, name):
