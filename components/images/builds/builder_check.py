@@ -21,9 +21,10 @@ type Contexts = Mapping[str, Mapping[str, Context]]
 def check(contexts: Contexts) -> None:
     """Raises ComposeError if this run must build an image, but cannot. A preview builds nothing, so
     it only warns. ``contexts`` is keyed by stack and service."""
-    if not contexts or not _is_real():
+    # Without the state, nothing tells which builds are deployed.
+    if not contexts or not _is_real() or (saved := program_state.if_readable()) is None:
         return
-    pending = [*_pending(contexts, program_state.reader()())]
+    pending = [*_pending(contexts, saved)]
     if pending and (reason := builder.why_missing()):
         line = f"cloudlet must build {', '.join(pending)}, but {reason}"
         if not pulumi.runtime.is_dry_run():

@@ -70,7 +70,7 @@ def test_a_missing_builder_ends_the_program_before_its_first_resource(root, monk
     (root / "stacks/shop.yml").write_text("services: {web: {build: .}}")
     (root / "stacks/Dockerfile").write_text("FROM scratch\n")
     monkeypatch.setattr(builder_check, "_is_real", lambda: True)
-    monkeypatch.setattr(builder_check.program_state, "reader", lambda: tuple)
+    monkeypatch.setattr(builder_check.program_state, "if_readable", lambda **_: ())
     monkeypatch.setattr(builder_check.builder, "why_missing", lambda: "it has no builder")
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
     with pytest.raises(pulumi.RunError, match="must build shop_web, but it has no builder"):

@@ -29,7 +29,7 @@ def check(monkeypatch):
         built = ({"stack": "notes", "service": "web", "digest": it} for it in deployed)
         state = [{"type": kind, "outputs": outputs} for outputs in built]
         monkeypatch.setattr(builder_check, "_is_real", lambda: True)
-        monkeypatch.setattr(builder_check.program_state, "reader", lambda: lambda: state)
+        monkeypatch.setattr(builder_check.program_state, "if_readable", lambda: state)
         monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: is_preview)
         monkeypatch.setattr(pulumi, "warn", warnings.append)
         builder_check.check({"notes": {"web": CONTEXT}})
@@ -47,6 +47,16 @@ def test_up_refuses_a_build_and_a_preview_warns_of_it(check, deployed):
 
 def test_a_deployed_build_needs_no_builder(check):
     assert check("new") == []
+
+
+def test_a_program_that_cannot_read_its_state_may_need_no_builder(monkeypatch):
+    monkeypatch.setattr(builder_check, "_is_real", lambda: True)
+    monkeypatch.setattr(builder_check.program_state, "is_inline", lambda: True)
+    monkeypatch.setattr(builder_check.program_state, "is_mocked", lambda: False)
+    monkeypatch.setattr(builder_check.program_state, "if_readable", lambda: None)
+    monkeypatch.delenv("PULUMI_BACKEND_URL", raising=False)
+    monkeypatch.setattr(builder, "why_missing", lambda: pytest.fail("no build is certain"))
+    builder_check.check({"notes": {"web": CONTEXT}})
 
 
 def test_a_stack_whose_edits_wait_needs_no_builder(check, monkeypatch):
