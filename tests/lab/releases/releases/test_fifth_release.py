@@ -62,7 +62,10 @@ def test_its_interrupted_update_resumes_and_only_a_filled_folder_restarts_once(o
     before = containers(old)
     assert "stage: trying" in lock_file(old).read_text()
     assert "has failed" not in update(old, "notes", "--seconds=1").ok().output
-    assert (stage(old), containers(old)) == (None, before)
+    assert stage(old) is None
+    # The other stacks are still as the old release has deployed them.
+    old.up().ok()
+    assert containers(old) == before
     assert "stage: trying" not in lock_file(old).read_text()
     assert (app.rows(), app.version()) == (["before", "after"], "1.1")
     old.pulumi("preview", "--expect-no-changes").ok()

@@ -67,6 +67,8 @@ def test_an_empty_lock_file_stops_only_this_stack_and_keep_restarts_nothing(note
     stopped(update(notes, "notes", "--yes"), "1.1", "1.0")
     write(notes, "1.0")
     follow(notes, output, "To keep")
+    # Only this removes the other stack.
+    notes.up().ok()
     assert notes.tasks() == [task]
     assert_serves(notes, "1.1", ["ada", "bob"])
 
