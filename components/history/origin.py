@@ -53,6 +53,26 @@ def has_edits(lab_file: Path) -> bool:
     return not is_tracked or _git(folder, "status", "--porcelain", "--untracked-files=normal") != ""
 
 
+def edited_paths(folder: Path, path: str = ".") -> list[str] | None:
+    """Returns the files at or below ``path`` that differ from their commit, relative to ``folder``.
+    Files that git ignores do not count. Returns None if git fails."""
+    commands = (
+        ("diff", "--name-only", "--no-renames", "--relative", "-z", "HEAD"),
+        ("ls-files", "--others", "--exclude-standard", "-z"),
+    )
+    paths: list[str] = []
+    for words in commands:
+        if (output := _git(folder, "--literal-pathspecs", *words, "--", path)) is None:
+            return None
+        paths += output.split("\0")[:-1]
+    return paths
+
+
+def is_ignored(file: Path) -> bool:
+    """Returns whether git ignores the file, so that no commit has it."""
+    return bool(_git(file.parent, "check-ignore", "--", file.name))
+
+
 def _git(folder: Path, *words: str) -> str | None:
     """Returns git's output; None if git is missing or fails, as outside of a repository."""
     try:

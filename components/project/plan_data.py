@@ -6,6 +6,8 @@ from typing import Any, Final, TypedDict
 # For a plan, a new or changed rollout has a :class:`ServicePlan` in this input. The events
 # alone are not enough: Pulumi hides a whole environment if one of its variables has a secret.
 SERVICE_PLAN: Final = "plan"
+# For a plan, a build has in this input the tag that it gets if its files were not built before.
+PLANNED_TAG: Final = "planned_tag"
 # The remark for a rollout whose outputs lack a spec.
 FIRST_SPEC: Final = "restarts once, because cloudlet 0.1.0 has defined it"
 # In a preview without the passphrase, each secret is replaced by a text that begins with this.

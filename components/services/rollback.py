@@ -6,6 +6,7 @@ from datetime import datetime
 
 from components.base.polling import Deadline, poll, wait_until
 from components.base.retries import attempts
+from components.compose.build_names import name_of
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import CONFLICT_PAUSES, force_update, inspect_service, update_spec
@@ -128,7 +129,8 @@ def roll_back(
     if progress.runs_everywhere:
         if problem := _watch_old_version(manager, service, progress, probe, show):
             return problem + advice
-        return f"the old version runs again; {retry_hint()}"
+        build = name_of(service["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"])
+        return f"the old version runs again{f', {build}' if build else ''}; {retry_hint()}"
     if has_failed or progress.given_up or state == "rollback_paused":
         return _describe(manager, name, progress, _FAILS_TOO) + advice
     # The listed failures are from before the rollback.

@@ -1,12 +1,13 @@
 """`history`: lists the record of deployments, and the steps back to one of its entries. No I/O."""
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import asdict, replace
 from typing import Final
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.terminal.tables import table
+from components.compose import build_names
 from components.history.origin import FOLLOWER_SUBJECT
 from components.history.record import Deployment, History, Result, ServiceChange
 from components.history.store import RecordReading
@@ -53,7 +54,7 @@ def text(history: History, app: str, *, wide: bool) -> str:
     lines = [verdict.what_runs(history), *([f"- {problem.message}"] if problem else [])]
     if runs:
         rows = [COLUMNS, *(_row(run, is_whole=wide or bool(app)) for run in runs)]
-        lines += ["", *table(rows, optional=("admin", "subject"), wide=wide), ""]
+        lines += ["", *table(rows, optional=("admin",), wide=wide), ""]
         lines.append(f"`{hint('history', back='ID')}` prints the steps back to an entry.")
     return "\n".join(lines)
 
@@ -121,7 +122,7 @@ def steps_back(history: History, entry: str) -> Iterator[str]:
 
 def _row(run: Deployment, *, is_whole: bool) -> tuple[str, ...]:
     source = run.source
-    changes = [_in_words(change) for change in run.changes]
+    changes = _in_words(run.changes)
     if not is_whole and len(changes) > _MAX_CHANGES:
         changes[_MAX_CHANGES:] = [f"and {len(changes) - _MAX_CHANGES} more"]
     return (
@@ -135,13 +136,23 @@ def _row(run: Deployment, *, is_whole: bool) -> tuple[str, ...]:
     )
 
 
-def _in_words(change: ServiceChange) -> str:
+def _in_words(changes: Iterable[ServiceChange]) -> list[str]:
+    """Describes the changes. Services that go from one image to the same other share an entry."""
+    services: dict[tuple[str, str], list[str]] = {}
+    for change in changes:
+        is_shared = change.old and change.new and change.old != change.new
+        key = (change.application if is_shared else change.service, _what(change))
+        services.setdefault(key, []).append(change.service)
+    return [f"{' and '.join(names)} {what}".strip() for (_, what), names in services.items()]
+
+
+def _what(change: ServiceChange) -> str:
     if not change.service:
         return f"files of {change.application}"
     if not change.new:
-        return f"{change.service} removed"
+        return "removed"
     if not change.old:
-        return f"{change.service} added with {change.new.partition('@')[0]}"
+        return f"added with {build_names.shown(change.new)}"
     if change.old == change.new:
-        return f"{change.service} changed"
-    return f"{change.service} {' → '.join(contrast(change.old, change.new))}"
+        return "changed"
+    return " → ".join(contrast(change.old, change.new))

@@ -11,7 +11,7 @@ from components.base.redaction import SECRET
 from components.handover.services import HandoverProps
 from components.project.plan_data import SERVICE_PLAN
 from components.services.specs.drift import moved_proxy
-from components.services.specs.spec_changes import KNOWN_SECRETS, NEW_SECRET, NOT_KNOWN_YET
+from components.services.specs.spec_changes import KNOWN_SECRETS, NEW_SECRET
 from components.stacks.rollouts import rollout_plan, rollout_restarts
 from components.stacks.rollouts.rollout_props import HANDOVER, has_spec, image_of, with_stand_ins
 
@@ -21,7 +21,6 @@ from .model import Plan
 
 # These inputs only serve the preview.
 _NOT_COMPARED: Final = frozenset({"__provider", "backed_up", "trial", SERVICE_PLAN, KNOWN_SECRETS})
-_BUILT: Final = "[built]"
 # By type, the input whose change replaces a resource.
 _REPLACED_BY: Final = {"Membership": "address", "Rollout": "service", "Network": "name"}
 
@@ -29,13 +28,15 @@ _REPLACED_BY: Final = {"Membership": "address", "Rollout": "service", "Network":
 @dataclass(frozen=True)
 class Creation:
     """A preview that creates a whole lab. Its ``events`` hide all secrets. ``inputs`` has each
-    resource's inputs by its URN, with secrets as plain text: never print them."""
+    resource's inputs by its URN, with secrets as plain text: never print them. ``builds`` names
+    its builds, whose tags only `up` learns."""
 
     events: Sequence[Event] = ()
     inputs: Mapping[str, Props] = field(default_factory=dict[str, Props], repr=False)
     printed: str = ""
     status: int = 0
     aliases: Mapping[str, Sequence[Props]] = frozendict()
+    builds: str = "[built]"
 
     def steps(self) -> dict[str, EngineStep]:
         return {step.urn: step for step in begun(self.events) if step.op == "create"}
@@ -122,8 +123,8 @@ def _change(was: EngineStep, step: EngineStep, base: Creation, head: Creation) -
     old, new = base.inputs.get(was.urn, {}), head.inputs.get(step.urn, {})
     is_service = all("legend" in side and has_spec(side) for side in (old, new))
     if is_service:
-        before = _BUILT if "built" in old else SECRET
-        changed = NOT_KNOWN_YET if "built" in new else NEW_SECRET
+        before = base.builds if "built" in old else SECRET
+        changed = head.builds if "built" in new else NEW_SECRET
         is_same = _image_sources(base, was.urn) == _image_sources(head, step.urn)
         old, new = _completed(old, before), _completed(new, before if is_same else changed)
         if UNKNOWN in (old["parts"], new["parts"]):

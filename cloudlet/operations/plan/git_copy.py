@@ -25,9 +25,14 @@ class Repository:
         """Returns the repository that has ``folder``. Raises OperationError if there is none."""
         return cls(Path(_git(folder, "rev-parse", "--show-toplevel").removesuffix("\n")))
 
-    def commit(self, revision: str) -> str:
-        """Returns the short hash of a revision. Raises OperationError if git does not know it."""
-        words = ("--verify", "--short", "--end-of-options", f"{revision}^{{commit}}")
+    def commit(self, revision: str, *, is_whole: bool = False) -> str:
+        """Returns the hash of a revision. Raises OperationError if git does not know it."""
+        words = (
+            "--verify",
+            *["--short"] * (not is_whole),
+            "--end-of-options",
+            f"{revision}^{{commit}}",
+        )
         try:
             return _git(self.top, "rev-parse", *words).strip()
         except OperationError:

@@ -12,7 +12,7 @@ from components.project.plan_data import FIRST_SPEC, SERVICE_PLAN, ServicePlan
 from components.services.specs.drift import touches
 from components.services.specs.spec_changes import NEW_SECRET, hides_replicas
 
-from . import evictions
+from . import builds, evictions
 from .events import PreviewStep, Props, as_text, natural
 from .model import Effect, Item, ItemKind, PlanAction, ValueChange
 
@@ -28,12 +28,13 @@ def items(steps: Sequence[PreviewStep]) -> Iterator[Item]:
         step.type == "Membership" and step.action is not PlanAction.REMOVE for step in steps
     )
     volumes = [*_volumes(steps)]
+    images = [step for step in steps if step.type == "BuiltImage"]
     for stack in (step for step in steps if step.type == "Stack"):
         stack_steps = [
             step for step in steps if step.parent == ("Stack", stack.name) and not step.is_users
         ]
         parts = [
-            *_services(stack_steps, stack.name, phones),
+            *_services(stack_steps, stack.name, phones, images),
             *(() if stack.action else _networks(stack_steps, stack.name)),
             *(volume for volume in volumes if volume.stack == stack.name),
         ]
@@ -44,8 +45,11 @@ def items(steps: Sequence[PreviewStep]) -> Iterator[Item]:
             yield from parts
 
 
-def _services(steps: Sequence[PreviewStep], stack: str, phones: int) -> Iterator[Item]:
-    """Yields an entry for each service that the ``steps`` of one stack affect."""
+def _services(
+    steps: Sequence[PreviewStep], stack: str, phones: int, images: Sequence[PreviewStep]
+) -> Iterator[Item]:
+    """Yields an entry for each service that the ``steps`` of one stack affect. ``images``
+    are the builds of all stacks."""
     checks = [step for step in steps if step.type == "Compatibility"]
     rollouts = [step for step in steps if step.type == "Rollout"]
     users_service_changes = any(rollout.action and not _is_filler(rollout) for rollout in rollouts)
@@ -59,7 +63,7 @@ def _services(steps: Sequence[PreviewStep], stack: str, phones: int) -> Iterator
         action = rollout.action or PlanAction.CHANGE
         bare = Item(kind=ItemKind.SERVICE, name=name, stack=stack, action=action)
         eligible = sum(evictions.eligible_count(check, name) for check in checks)
-        item = _service(rollout, bare, eligible or phones)
+        item = _service(rollout, bare, eligible or phones, images)
         if backed_up and action is PlanAction.CHANGE and _is_stopped_for_backup(rollout):
             item = _with_backup(item or bare, backed_up)
         # A change of a phone can evict even a service that does not change itself.
@@ -109,20 +113,27 @@ def _with_eviction(item: Item, phones: Sequence[str]) -> Item:
     )
 
 
-def _service(rollout: PreviewStep, item: Item, phones: int) -> Item | None:
+def _service(
+    rollout: PreviewStep, item: Item, phones: int, images: Sequence[PreviewStep]
+) -> Item | None:
     """Fills a service's ``item`` with its changes. Returns None if there is nothing to show."""
     if rollout.action is None:
         return None
     if rollout.action is PlanAction.REMOVE:
         return replace(item, effects=(Effect.STOP,))
     plan = cast("ServicePlan", section(rollout.new, SERVICE_PLAN) or _NO_PLAN)
-    changes = [ValueChange(str(key), old, new) for key, old, new in plan["changes"]]
+    changes = [
+        builds.named(ValueChange(str(key), old, new), rollout, images)
+        for key, old, new in plan["changes"]
+    ]
     if scaling := _replicas_change(rollout):
         changes.append(scaling)
     if rollout.action is PlanAction.ADD:
         return replace(item, summary=_summary(changes), changes=tuple(changes))
 
     remarks = [*plan["remarks"]]
+    if any(change.key == "image" for change in changes):
+        remarks += builds.changed_files(rollout, images)
     edited = {*plan["edited"], *rollout.outputs.get("drifted_keys", ())}
     if "spec" in rollout.new and "spec" not in rollout.outputs:
         remarks.append(FIRST_SPEC)

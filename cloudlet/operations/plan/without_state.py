@@ -18,8 +18,11 @@ from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.pulumi_run.environment import PASSPHRASES, pulumi_environment
 from cloudlet.pulumi_run.events import Diagnostic
 from components.base import user_files
+from components.compose.build_names import commit_name
 from components.config.fields import from_root
+from components.history import origin
 from components.project.layout import current_layout
+from components.services.specs.spec_changes import NOT_KNOWN_YET
 
 from . import comparison, placeholders, preview
 from .comparison import Creation
@@ -50,9 +53,19 @@ def run(stack: PulumiStack, revision: str) -> tuple[Plan, int]:
             f"{commit} has an error, so the whole lab counts as new: {failed.errors[0]}"
         )
         base = Creation()
-    plan = comparison.plan(stack.name, base, head)
+    old, new = _build_names(repository, commit, stack)
+    plan = comparison.plan(stack.name, replace(base, builds=old), replace(head, builds=new))
     plan = replace(plan, base=commit, warnings=(*warnings, *remarks, *plan.warnings))
     return plan, head.status or int(bool(plan.errors))
+
+
+def _build_names(repository: Repository, commit: str, stack: PulumiStack) -> tuple[str, str]:
+    """Returns the names for the builds of ``commit``, and for those of the working tree."""
+    old = commit_name(repository.commit(commit, is_whole=True), has_edits=False)
+    head = repository.commit("HEAD", is_whole=True)
+    new = commit_name(head, has_edits=origin.has_edits(stack.file))
+    # Equal names would hide a change.
+    return old, NOT_KNOWN_YET if new == old else new
 
 
 def _has_state(stack: PulumiStack) -> bool:

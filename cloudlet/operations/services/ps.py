@@ -10,6 +10,7 @@ from cloudlet.operations.monitoring.service_problems import missing
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.terminal.tables import table
 from components.base.durations import format_duration
+from components.compose import build_names
 from components.compose.image_references import untagged
 from components.services.jobs import JobState
 
@@ -241,7 +242,7 @@ def _versions(tasks: Sequence[dict[str, Any]]) -> str:
 def _version(image: str) -> str:
     """Returns the image's tag and short digest, because a tag such as ``latest`` can move."""
     name, _, digest = image.partition("@")
-    tag = name.removeprefix(untagged(name)).removeprefix(":")
+    tag = str(build_names.name_of(name) or name.removeprefix(untagged(name)).removeprefix(":"))
     return "@".join(filter(None, (tag, digest.rpartition(":")[2][:_DIGITS]))) or "latest"
 
 

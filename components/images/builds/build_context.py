@@ -15,6 +15,7 @@ from components.base.slow_hash import slow_hash
 from components.compose import Build
 from components.project import submodules
 
+from . import file_list
 from .dockerfile import mistake
 from .ignore_file import IgnoreError, IgnorePatterns, PatternMatches, literal, parse
 
@@ -56,6 +57,8 @@ class Context:
     digest: str
     former: tuple[str, ...] = ()
     """The digests that earlier releases gave these files, with each usual umask."""
+    files: str = ""
+    """The files that count for the digest, as a :mod:`.file_list`."""
     unreadable: int = 0
     """The number of files that other users may not read, such as that of a container."""
     withheld: tuple[str, ...] = ()
@@ -162,12 +165,18 @@ def _survey(
     # The first `update` may create the lock file's folder.
     skipped = of_lab | {path.rpartition("/")[0] for path in of_lab}
     counted = {path: mode for path, mode in usual[0].items() if path not in skipped}
+    listed = {
+        path: _kind(mode).encode() + contents[path]
+        for path, mode in counted.items()
+        if not stat.S_ISDIR(mode)
+    }
     return Context(
         folder=folder,
         dockerfile=dockerfile,
         ignore=ignore,
         digest=digest(counted, *["pull"] * build.pull, *["no_cache"] * build.no_cache),
         former=tuple(sorted({*map(digest, [modes, *usual])})),
+        files=file_list.dump({os.path.relpath(dockerfile, folder): recipe, **listed}),
         unreadable=sum(not modes[path] & stat.S_IROTH for path in counted),
         withheld=(f"**/{_STATE_FOLDER}", *map(literal, sorted(keys | of_lab | secrets))),
         secret_files=tuple(map(literal, sorted(secrets))),

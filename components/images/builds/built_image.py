@@ -5,7 +5,7 @@ It builds only if the build context, the build settings or the phones' platforms
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, cast
+from typing import Any, NotRequired, cast
 
 import pulumi
 from pulumi.dynamic import (
@@ -19,17 +19,23 @@ from pulumi.dynamic import (
 from pulumi.output import Unknown
 
 from components.compose import Build
+from components.compose.build_names import commit_name
 from components.dynamic import (
     Provider,
     changed_keys,
     echo,
     echo_once,
     for_saved_plan,
+    plan_words,
     reporting_phone_errors,
 )
 from components.dynamic.props import PREVIEW
 from components.images.registry import Registry
+from components.project import run_options
+from components.project.plan_data import PLANNED_TAG
+from components.pulumi_compat import recorded_inputs
 
+from . import file_list
 from .build_context import Context
 from .pushing import (
     BuildProps,
@@ -37,6 +43,7 @@ from .pushing import (
     build_and_push,
     delete_builds,
     existing_build,
+    new_name,
     open_registry,
     rebuilt_at,
 )
@@ -49,6 +56,7 @@ class _Outputs(StoredProps):
     reference: str  # with the digest of what was pushed
     tag: str
     earlier: list[str]  # the tags of earlier builds
+    earlier_files: NotRequired[dict[str, str]]  # their ``files``, by tag
 
 
 class BuiltImageProvider(Provider):
@@ -60,7 +68,12 @@ class BuiltImageProvider(Provider):
     def check(self, _olds: dict[str, Any], news: BuildProps) -> CheckResult:
         if not _olds:
             _print_plan(news)
-        return CheckResult(for_saved_plan(news), [])
+        inputs = for_saved_plan(news)
+        # A preview's copy of a commit is no git repository.
+        is_named = plan_words.is_for_plan() and not run_options.current().copy_root
+        if is_named and (known := _with_platforms(news, _olds)):
+            inputs[PLANNED_TAG] = new_name(known).tag
+        return CheckResult(inputs, [])
 
     def diff(self, _id: str, _olds: _Outputs, _news: BuildProps) -> DiffResult:
         changed = changed_keys(_olds, _news, self.updates)
@@ -71,7 +84,7 @@ class BuiltImageProvider(Provider):
         changes = is_opened or rebuilt_at(_olds) != rebuilt_at(_news)
         # A value that is unknown in a preview has usually not changed.
         if changes := changes or any(not isinstance(_news[key], Unknown) for key in changed):
-            _print_plan(_news)
+            _print_plan(_news, _last_files(_olds))
         return DiffResult(changes=changes)
 
     def create(self, props: BuildProps) -> CreateResult:
@@ -88,7 +101,10 @@ class BuiltImageProvider(Provider):
                 f"warning: {_news['stack']}: {_news['service']}: the registry has no build of "
                 "these files from before the update, so the new one may keep the newer base image"
             )
-        return UpdateResult(existing or build_and_push(_news, before))
+        files = {**_olds.get("earlier_files", {}), _olds["tag"]: _last_files(_olds)}
+        earlier_files = {tag: files[tag] for tag in before if files.get(tag)}
+        outputs = existing or build_and_push(_news, before)
+        return UpdateResult({**outputs, "earlier_files": earlier_files})
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
         wanted = props["reference"].rpartition("@")[2]
@@ -164,6 +180,7 @@ def _recipe(context: Context, build: Build) -> dict[str, Any]:
         "ignore": str(context.ignore or ""),
         "digest": context.digest,
         "former": [*context.former],
+        "files": context.files,
         "unreadable": context.unreadable,
         "withheld": [*context.withheld],
         "rebuilt": context.rebuilt,
@@ -192,7 +209,18 @@ def rebuild(
     return "" if old == new else reference
 
 
-def _print_plan(news: Mapping[str, Any]) -> None:
+def _last_files(olds: _Outputs) -> str:
+    # Pulumi saves the outputs only with a change, so an earlier release's build has only inputs.
+    return olds.get("files") or recorded_inputs().get("files", "")
+
+
+def _with_platforms(news: BuildProps, olds: Mapping[str, Any]) -> BuildProps | None:
+    """Returns the inputs with the last platforms, if a preview does not know the new ones."""
+    known = (side["platforms"] for side in (news, olds) if isinstance(side.get("platforms"), list))
+    return {**news, "platforms": platforms} if (platforms := next(known, None)) else None
+
+
+def _print_plan(news: Mapping[str, Any], last_files: str = "") -> None:
     if news[PREVIEW] is False:
         return
     platforms = news["platforms"]
@@ -200,4 +228,12 @@ def _print_plan(news: Mapping[str, Any]) -> None:
         what = "the processors that its phones report at first contact"
     else:
         what = ", ".join(platforms)
-    echo_once(f"{news['stack']}: would build {news['service']} for {what}")
+    line = f"{news['stack']}: would build {news['service']} for {what}"
+    # cloudlet's own plan has these facts in the rows of the services.
+    if not plan_words.is_for_plan():
+        name = new_name(cast("BuildProps", {**news, "platforms": []}))
+        if name.commit:
+            line += f", from {commit_name(name.commit, has_edits=name.has_edits)}"
+        if changed := file_list.changes(last_files, news.get("files", "")):
+            line += f"; changed since its last build: {changed}"
+    echo_once(line)

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any, NotRequired, TypedDict
 
 from components.base.errors import CloudletError
+from components.compose.build_names import HASH_LENGTH, BuildName, tag_with
 from components.dynamic import (
     echo,
     show,
@@ -26,7 +27,7 @@ from components.remote.tunnel import tunnel
 from components.run import RunLock, shared
 from components.services.activity import busy
 
-from . import builder
+from . import build_origin, builder
 from .builder import BuildRequest, TunnelPorts
 
 # Inputs that may contain secrets. They must not be outputs, because outputs are not secret.
@@ -56,6 +57,7 @@ class StoredProps(TypedDict):
     storage: str
     # Earlier releases lack these fields of ``Context`` and ``Build``.
     former: NotRequired[list[str]]
+    files: NotRequired[str]
     unreadable: NotRequired[float]
     withheld: NotRequired[list[str]]
     rebuilt: NotRequired[float]
@@ -81,13 +83,18 @@ def existing_build(props: BuildProps, earlier: list[str]) -> dict[str, Any] | No
     """Returns the resource's outputs if the registry already has an image of the same files, as
     after a lost Pulumi state. A rebuild would change the digest, and restart the service."""
     with open_registry(props) as (_, api):
-        for tag in (
-            _tag(props, context_digest)
-            for context_digest in (props["digest"], *props.get("former", ()))
-        ):
-            if digest := api.digest(props["repository"], tag):
-                return _outputs(props, tag, digest, earlier)
-    return None
+        tag, digest = _find(api, props)
+    return _outputs(props, tag, digest, earlier) if digest else None
+
+
+def _find(api: RegistryApi, props: StoredProps) -> tuple[str, str]:
+    """Returns the tag and the digest of the registry's build of these files; empty without one."""
+    tags = api.tags(props["repository"])
+    for context_digest in (props["digest"], *props.get("former", ())):
+        tag = tag_with(_hash(props, context_digest), tags)
+        if tag and (digest := api.digest(props["repository"], tag)):
+            return tag, digest
+    return "", ""
 
 
 def _outputs(props: BuildProps, tag: str, digest: str | None, earlier: list[str]) -> dict[str, Any]:
@@ -100,7 +107,6 @@ def build_and_push(props: BuildProps, earlier: list[str], remedy: str = "") -> d
     """Builds and pushes the image, and returns the resource's outputs. Deletes the tags of older
     builds from the registry, except the tags listed in ``earlier``."""
     what = f"{props['stack']}: {props['service']}"
-    tag = _tag(props, props["digest"])
     place = place_of(props["place"])
 
     def step(line: str) -> None:
@@ -108,10 +114,12 @@ def build_and_push(props: BuildProps, earlier: list[str], remedy: str = "") -> d
 
     with busy(), shared(PushLock), open_registry(props) as (session, api):
         started = time.monotonic()
+        tag = _tag(api, props, earlier) or new_name(props).tag
+        folder, dockerfile, ignore = _paths(props)
         request = BuildRequest(
-            folder=Path(props["folder"]).expanduser(),
-            dockerfile=Path(props["dockerfile"]).expanduser(),
-            ignore=Path(props["ignore"]).expanduser() if props["ignore"] else None,
+            folder=folder,
+            dockerfile=dockerfile,
+            ignore=ignore,
             withheld=props.get("withheld", ()),
             # This computer may still have the base that `update` has replaced on another one.
             pull=props.get("pull", False) or bool(rebuilt_at(props)),
@@ -143,13 +151,33 @@ def build_and_push(props: BuildProps, earlier: list[str], remedy: str = "") -> d
                 raise PhoneError(message) from None
         _delete_other_tags(session, api, props["repository"], [tag, *earlier])
     seconds = time.monotonic() - started
-    echo(f"{what}: built for {platforms} and in the registry after {seconds:.1f} s")
+    echo(
+        f"{what}: built for {platforms} and in the registry after {seconds:.1f} s, as "
+        f"{BuildName.of_tag(tag)}"
+    )
     return _outputs(props, tag, digest, earlier)
 
 
-def _tag(props: StoredProps, digest: str) -> str:
+def new_name(props: StoredProps) -> BuildName:
+    """Returns the name that a first build of these files gets."""
+    build_hash = _hash(props, props["digest"])
+    return build_origin.name(build_hash, *_paths(props), props.get("withheld", ()))
+
+
+def _paths(props: StoredProps) -> tuple[Path, Path, Path | None]:
+    ignore = Path(props["ignore"]).expanduser() if props["ignore"] else None
+    return Path(props["folder"]).expanduser(), Path(props["dockerfile"]).expanduser(), ignore
+
+
+def _tag(api: RegistryApi, props: StoredProps, earlier: list[str]) -> str:
+    """Returns the tag that these files already have, or "". With the tag of a later commit, the
+    same image would restart its services."""
+    return tag_with(_hash(props, props["digest"]), [*earlier, *api.tags(props["repository"])])
+
+
+def _hash(props: StoredProps, digest: str) -> str:
     text = json.dumps([digest, sorted(props["platforms"]), *filter(None, [rebuilt_at(props)])])
-    return hashlib.sha256(text.encode()).hexdigest()[:12]
+    return hashlib.sha256(text.encode()).hexdigest()[:HASH_LENGTH]
 
 
 @contextmanager

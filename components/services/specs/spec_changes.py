@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple, NotRequired, TypedDict, cast
 
 from components.base import typed_passwords
 from components.base.redaction import SECRET, SHORT_SECRET, is_distinctive, replace_words
-from components.compose import Service
+from components.compose import Service, build_names
 from components.compose.folders.data_folders import is_release
 from components.compose.image_references import familiar
 from components.compose.model import SecretPlaces
@@ -294,9 +294,11 @@ def _image_change(
 
 
 def _image(version: _ServiceVersion, reference: str) -> str:
-    # A comparison with a commit has no reference of a built image, and passes a mask instead.
-    if (shown := version.show(reference)).startswith("["):
+    # A comparison with a commit has no reference of a built image, but a mask or that commit.
+    if (shown := version.show(reference)).startswith(("[", "commit ")):
         return shown
+    if build := build_names.name_of(reference):
+        return str(build)
     name, at, digest = reference.partition("@")
     return f"{familiar(name)}{at}{digest[:_SHORT_DIGEST]}"
 

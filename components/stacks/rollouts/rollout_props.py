@@ -6,6 +6,7 @@ from typing import Any, Final, NotRequired, cast
 
 from pulumi.output import UNKNOWN, Unknown
 
+from components.compose import build_names
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.dynamic.props import SwarmProps
 from components.dynamic.recording import ServiceImage
@@ -93,7 +94,8 @@ def deployed_service(props: Mapping[str, Any]) -> ServiceImage:
     match spec:
         case {"TaskTemplate": {"ContainerSpec": {"Image": str(reference)}}} if shown:
             if found := re.fullmatch(r"[^@]+(?:(@sha256:[0-9a-f]{12})[0-9a-f]*)?", reference):
-                image = f"{shown}{found[1] or ''}"
+                build = props.get("built") and build_names.name_of(reference)
+                image = f"{shown}{f':{build.tag}' if build else ''}{found[1] or ''}"
         case _:
             pass
     stack = labels.get(NAMESPACE_LABEL, name.partition("_")[0])

@@ -6,6 +6,7 @@ from dataclasses import asdict, dataclass, replace
 from enum import StrEnum
 from typing import Any, Self
 
+from components.compose import build_names
 from components.compose.image_references import familiar
 from components.images.versions.release_order import NO_FACTS, ImageFacts, Order, compare
 
@@ -101,11 +102,13 @@ def is_same_tag(one: str, other: str) -> bool:
 
 
 def contrast(one: str, other: str) -> list[str]:
-    """Formats two images for comparison. Short digests are shown only if the tags are equal."""
-    parts = [image.partition("@") for image in (one, other)]
-    if parts[0][0] != parts[1][0]:
-        return [name for name, _, _ in parts]
-    return [f"{name}{at}{digest[:_SHORT_DIGEST]}" for name, at, digest in parts]
+    """Formats two images for comparison, a build by its commit. Short digests are shown only if
+    the names are equal."""
+    names = [build_names.shown(image) for image in (one, other)]
+    if names[0] != names[1]:
+        return names
+    parts = (image.partition("@") for image in (one, other))
+    return [f"{names[0]}{at}{digest[:_SHORT_DIGEST]}" for _, at, digest in parts]
 
 
 def facts_in(records: Iterable[ImageRecord]) -> dict[str, ImageFacts]:

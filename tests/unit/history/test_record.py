@@ -7,6 +7,7 @@ import pytest
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.history import amending, listing, verdict
+from components.compose.build_names import BuildName
 from components.history import store
 from components.history.record import (
     MAX_ENTRIES,
@@ -17,6 +18,7 @@ from components.history.record import (
     Source,
 )
 from components.remote.ssh import Host, PhoneError
+from components.stacks.rollouts.rollout_props import deployed_service
 
 A, B = (Source(commit=letter * 40, subject=f"Edit {letter}") for letter in "ab")
 EDITED = replace(B, uncommitted=True)
@@ -164,3 +166,25 @@ def test_a_commit_in_the_place_of_an_id_gets_its_newest_deployed_entry():
     record = history(run(A), run(B), run(A), run(A, "failed"))
     with pytest.raises(OperationError, match=r"is a commit.*`make history BACK=000003"):
         list(listing.steps_back(record, "aaaaaaaa"))
+
+
+def test_a_terminal_of_100_columns_shows_the_subject_and_the_builds_commits(monkeypatch):
+    def image(letter):
+        tag = BuildName(hash=letter * 12, commit=letter * 40).tag
+        container = {"Image": f"10.0.0.1:5080/recipes/web:{tag}@sha256:{letter * 64}"}
+        spec = {"TaskTemplate": {"ContainerSpec": container}}
+        return deployed_service({"service": "recipes_web", "built": True, "spec": spec}).image
+
+    changes = [
+        ServiceChange(application="recipes", service=name, old=image("a"), new=image("b"))
+        for name in ("recipes_migrate", "recipes_web")
+    ]
+    record = history(run(replace(B, subject="Add ratings"), changes=changes))
+    whole = listing.text(record, "", wide=False)
+    assert "recipes_migrate and recipes_web commit aaaaaaaa → commit bbbbbbbb" in whole
+    monkeypatch.setattr("sys.stdout.isatty", lambda: True)
+    monkeypatch.setenv("COLUMNS", "100")
+    table = listing.text(record, "", wide=False).split("\n\n")[1]
+    assert "Add ratings" in table
+    assert max(map(len, table.splitlines())) <= 100
+    assert len(table.splitlines()) <= 5

@@ -124,3 +124,9 @@ def test_an_old_version_that_keeps_failing_is_reported_soon(swarm, mode, state):
     )
     assert FAILS in printed
     assert swarm.seconds < 20
+
+
+def test_the_build_that_runs_again_is_named_by_its_commit(swarm):
+    image = f"10.0.0.1:5080/shop/web:commit_3f2a9c1d_{'0' * 12}@sha256:{'0' * 64}"
+    swarm.spec["TaskTemplate"]["ContainerSpec"]["Image"] = image
+    assert f"{RUNS}, commit 3f2a9c1d;" in swarm.roll_back(lambda: [swarm.task()])

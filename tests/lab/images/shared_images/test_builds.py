@@ -79,7 +79,7 @@ class TestBuildsForThePhones:
     def test_an_image_is_built_pushed_and_run_by_every_phone(self, lab, page, first_up):
         assert first_up.count(f"{page.name}: web: STEP 1/") <= 1, "status lines are repeated"
         assert f"{page.name}: web: built for linux/amd64 and in the registry after" in first_up
-        name = rf"{REGISTRY}/{page.name}/web:[0-9a-f]{{12}}@sha256:[0-9a-f]{{64}}"
+        name = rf"{REGISTRY}/{page.name}/web:build_[0-9a-f]{{12}}@sha256:[0-9a-f]{{64}}"
         assert re.fullmatch(name, page.image())
         for phone in lab.phones:
             served = page.says(phone)

@@ -12,6 +12,7 @@ import pytest
 from pulumi.output import Unknown
 
 from components.base.errors import CloudletError
+from components.compose.build_names import BuildName, name_of
 from components.images.builds import built_image, pushing
 from components.images.builds.builder import BuildRequest, TunnelPorts
 from components.images.builds.built_image import BuiltImageProvider
@@ -233,7 +234,9 @@ def test_steps_pass_and_what_was_built_for_whom_is_reported(
     ]
     told = capsys.readouterr().out
     assert re.fullmatch(
-        r"hello: web: built for linux/arm/v7, linux/arm64 and in the registry after .* s\n", told
+        r"hello: web: built for linux/arm/v7, linux/arm64 and in the registry after .* s, "
+        r"as build \w{6}\n",
+        told,
     )
 
 
@@ -321,3 +324,48 @@ def test_the_rollback_of_an_update_gets_the_image_that_ran_before(made: Made) ->
     assert news["tag"] != olds["tag"]
     assert updated(news, rebuilt=0.0)["reference"] == olds["reference"]
     assert len(made.builder.orders) == 2
+
+
+def check_out(monkeypatch: pytest.MonkeyPatch, letter: str) -> None:
+    def name(build_hash: str, *_: Any) -> BuildName:
+        return BuildName(hash=build_hash, commit=letter * 40)
+
+    monkeypatch.setattr(pushing.build_origin, "name", name)
+
+
+def test_the_same_files_keep_their_reference_under_a_later_commit(made, monkeypatch) -> None:
+    check_out(monkeypatch, "a")
+    first = created()
+    assert str(name_of(first["reference"])) == "commit aaaaaaaa"
+    check_out(monkeypatch, "b")
+    assert not BuiltImageProvider().diff("", first, PROPS).changes
+    assert created()["reference"] == first["reference"], "after a lost state"
+    second = updated(first, digest="2" * 64)
+    assert str(name_of(second["reference"])) == "commit bbbbbbbb"
+    check_out(monkeypatch, "c")
+    assert updated(second)["reference"] == first["reference"], "after a revert"
+    made.registry.tags.clear()
+    assert updated(first, storage="new")["reference"] == first["reference"], "in a new registry"
+
+
+def test_an_earlier_releases_build_keeps_its_tag(made) -> None:
+    tag = BuildName.of_tag(created()["tag"]).hash
+    made.registry.tags.clear()
+    made.registry.put("hello/web", tag, *PROPS["platforms"])
+    assert updated(created(), storage="new")["tag"] == tag
+
+
+def test_the_state_has_the_file_lists_of_the_builds_that_the_registry_keeps(made) -> None:
+    builds = [created(files="1 a")]
+    for number in "234":
+        builds.append(updated(builds[-1], digest=number * 64, files=f"{number} a"))
+    assert builds[-1]["earlier_files"] == {it["tag"]: it["files"] for it in builds[1:3]}
+
+
+def test_pulumis_own_preview_names_the_commit_and_the_changed_files(monkeypatch, capsys) -> None:
+    check_out(monkeypatch, "b")
+    news = PROPS | {"__preview": True, "digest": "2" * 64, "files": "1 web.py\n1 2.sql"}
+    BuiltImageProvider().diff("", PROPS | {"files": "1 web.py"}, news)
+    assert capsys.readouterr().out.endswith(
+        ", from commit bbbbbbbb; changed since its last build: 2.sql (new)\n"
+    )

@@ -101,7 +101,9 @@ def plan_of(olds, news, **more):
     steps = [stack, step(*rollout, olds, checked, parent)]
     for noun, each in more.items():
         kind = f"pulumi-python:dynamic/cloudlet:{noun}"
-        steps += (step(kind, str(at), "same", it, it, parent) for at, it in enumerate(each))
+        for at, it in enumerate(each):
+            op, sides = ("update", it) if isinstance(it, tuple) else ("same", (it, it))
+            steps.append(step(kind, str(at), op, *sides, parent))
     return preview.from_events("school", [*map(parse, steps)])
 
 

@@ -133,6 +133,21 @@ def test_the_commit_is_the_old_side_and_both_see_the_folders_around_them(against
 
 
 @pytest.mark.integration
+def test_builds_are_named_after_the_base_commit_and_the_working_tree(against_head, tmp_path):
+    def preview_of(file):
+        made = creation("")
+        (urn,) = made.inputs
+        made.inputs[urn]["built"] = True
+        del made.inputs[urn]["image_name"]
+        build = {"digest": file.read_text(), "users": ["shop_web"]}
+        return comparison.Creation(made.events, {**made.inputs, ":BuiltImage::b": build})
+
+    plan, _ = against_head("1", "2", preview_of)
+    name = f"commit {Repository(tmp_path / 'top').commit('HEAD', is_whole=True)[:8]}"
+    assert plan.items[1].changes == (ValueChange("image", name, f"{name} + edits"),)
+
+
+@pytest.mark.integration
 def test_a_changed_network_is_named_as_it_is_with_a_state(against_head):
     def preview_of(file):
         made = creation("")
