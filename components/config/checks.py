@@ -46,6 +46,7 @@ def check_across_keys(
     yield from _static(written)
     yield from _floating_address(written)
     yield from _registry(written)
+    yield from _builds_from(written)
     yield from _backup(written)
     yield from _secrets(written, encrypted)
     yield from _http_bind(written)
@@ -255,6 +256,18 @@ def _registry(written: Document) -> Iterator[ConfigProblem]:
             path=("registry", "phone"),
             text=f"phones has no {phone}; write one of its phones, such as {phones[0]}",
         )
+
+
+def _builds_from(written: Document) -> Iterator[ConfigProblem]:
+    stacks = written.names("stacks")
+    for name in stacks:
+        source = written.text("stacks", name, "buildsFrom")
+        if source is not None and (source == name or source not in stacks):
+            yield ConfigProblem(
+                path=("stacks", name, "buildsFrom"),
+                text=f"{source} is no other stack of this lab; write the stack that tests the "
+                "builds, or remove this key",
+            )
 
 
 def _backup(written: Document) -> Iterator[ConfigProblem]:

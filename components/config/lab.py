@@ -97,6 +97,7 @@ class StackConfig:
     limits: Resources | None = None
     hold: tuple[str, ...] = ()
     auto_update: bool = False
+    builds_from: str | None = None
     imports: tuple[str, ...] = ()
     local_files: tuple[Path, ...] = ()
     stopped: bool = False

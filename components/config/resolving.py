@@ -74,6 +74,7 @@ def resolve(written: Configuration, root: Path, *, plain: dict[str, frozenset[st
                     limits=_limits(stack.limits),
                     hold=tuple(stack.hold),
                     auto_update=stack.auto_update,
+                    builds_from=stack.builds_from,
                     imports=tuple(stack.imports),
                     local_files=tuple(from_root(root, file) for file in stack.local_files),
                     stopped=stack.stopped,

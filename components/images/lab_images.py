@@ -14,8 +14,8 @@ from components.config.paths import portable
 from components.project.program_terms import setting_name
 
 from .builds import build_context
-from .builds.build_context import Context, PrivateFiles
-from .registry_place import RegistryPlace
+from .builds.build_context import BuildSource, Context, PrivateFiles
+from .registry_place import RegistryPlace, repository
 
 
 def registry_place(lab: config.LabConfig) -> RegistryPlace | None:
@@ -45,7 +45,17 @@ def lab_contexts(
     files = {name: stack.files[0] for name, stack in lab.stacks.items()}
     lock = lab.lock or root / "stacks" / f"{lab.name}.lock.yml"
     private = private_files(root, [lab.ssh.private_key_file], lock)
-    return contexts(files, stacks, root, private, rebuilt)
+    found = contexts(files, stacks, root, private, rebuilt)
+    for name, by_service in found.items():
+        for key, context in by_service.items():
+            if other := lab.stacks[name].builds_from:
+                source = BuildSource(
+                    stack=other,
+                    repository=repository(other, key),
+                    rebuilt=rebuilt.get(f"{other}_{key}", 0),
+                )
+                by_service[key] = replace(context, source=source)
+    return found
 
 
 def private_files(root: Path, keys: Iterable[Path | str], *of_lab: Path) -> PrivateFiles:

@@ -1,6 +1,7 @@
 """A client for the lab's registry (OCI distribution API), over SSH.
 
-It has only what Docker has no command for: listing and deleting images, and uploading an archive.
+It has only what Docker has no command for: listing, copying and deleting images, and uploading an
+archive.
 """
 
 import hashlib
@@ -10,6 +11,7 @@ import tarfile
 from collections.abc import Iterable
 from pathlib import Path
 from typing import IO, Any, cast
+from urllib.parse import urlencode
 
 from components.remote.reasons import reason
 from components.remote.ssh import PhoneError, Session
@@ -85,6 +87,17 @@ class RegistryApi:
     def put_manifest(self, repository: str, reference: str, body: bytes, kind: str) -> None:
         """Uploads a manifest under a tag or its digest. Its blobs must be uploaded first."""
         self._request("PUT", _manifest(repository, reference), (201,), body, {"Content-Type": kind})
+
+    def copy(self, source: str, digest: str, repository: str, tag: str) -> None:
+        """Gives a repository the image of the repository ``source``. Both share its blobs."""
+        _, headers, body = self._request("GET", _manifest(source, digest), (200,))
+        document = json.loads(body)
+        for build in document.get("manifests", []):
+            self.copy(source, build["digest"], repository, build["digest"])
+        for blob in [document["config"], *document["layers"]] if "config" in document else []:
+            query = urlencode({"mount": blob["digest"], "from": source})
+            self._request("POST", f"/v2/{repository}/blobs/uploads/?{query}", (201,))
+        self.put_manifest(repository, tag, body, headers["Content-Type"])
 
     def upload(self, archive: Path, repository: str, tag: str) -> str:
         """Uploads the image in an OCI archive under a tag, and returns the digest of its index."""

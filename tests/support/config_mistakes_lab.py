@@ -240,9 +240,15 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     ),
     "variable that is not under variables": (
         {"stacks/web/REPLICAS": 2},
-        "stacks.web.REPLICAS: unknown key; the keys here are allow, autoUpdate, compose, failover, "
-        "failoverSize, file, files, hold, imports, labSecrets, limits, localFiles, sandbox, "
-        "stopped, variables; for a name of your own, write variables: {REPLICAS: …}",
+        "stacks.web.REPLICAS: unknown key; the keys here are allow, autoUpdate, buildsFrom, "
+        "compose, failover, failoverSize, file, files, hold, imports, labSecrets, limits, "
+        "localFiles, sandbox, stopped, variables; for a name of your own, write variables: "
+        "{REPLICAS: …}",
+    ),
+    "builds from a stack that is missing": (
+        {"stacks/web/buildsFrom": "staging"},
+        "stacks.web.buildsFrom: staging is no other stack of this lab; write the stack that tests "
+        "the builds, or remove this key",
     ),
     "unknown key of a phone's ssh": (
         {"phones/phone-1/ssh": {"host": "127.0.0.1", "prot": 1}},

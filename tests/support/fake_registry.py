@@ -143,7 +143,9 @@ class _Handler(BaseHTTPRequestHandler):
 
     def _blob(self, reference: str, body: bytes) -> None:
         held = self.registry
-        if self.command == "POST":
+        if self.command == "POST" and "?mount=" in reference:
+            self._answer(201)
+        elif self.command == "POST":
             self._answer(202, Location=f"http://elsewhere/v2/{self.path[4:]}upload?state=1")
         elif self.command == "PUT":
             digest = self.path.rpartition("digest=")[2]

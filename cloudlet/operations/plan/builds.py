@@ -21,8 +21,13 @@ def named(change: ValueChange, rollout: PreviewStep, builds: Sequence[PreviewSte
     if not is_coming or build is None or PLANNED_TAG not in build.new:
         return change
     planned = build.new[PLANNED_TAG]
+    source = section(build.new, "source").get("repository")
+    holders = [other for other in builds if other.inputs["repository"] == source]
     # Files that were built before keep their name.
-    known = build_names.tag_with(BuildName.of_tag(planned).hash, _tags(build.outputs))
+    tags = (tag for holder in (build, *holders) for tag in _tags(holder.outputs))
+    known = build_names.tag_with(BuildName.of_tag(planned).hash, tags)
+    if source and not known:
+        return change
     name = BuildName.of_tag(known or planned)
     return replace(change, new=name.exact if str(name) == change.old else str(name))
 
@@ -56,5 +61,5 @@ def _files(build: PreviewStep, image: str) -> str:
     tag = build_names.tag_in(image)
     # In a comparison with a commit, no build has a tag.
     if tag == (build.outputs.get("tag") or tag):
-        return build.old.get("files", "")
+        return build.outputs.get("files") or build.old.get("files", "")
     return section(build.outputs, "earlier_files").get(tag, "")

@@ -6,6 +6,7 @@ from contextlib import chdir
 from dataclasses import replace
 from typing import Any
 
+from cloudlet.operations.configuration import lock
 from cloudlet.operations.pulumi_cli import ROOT
 from components.compose import Build, Service
 from components.compose.keys.build import users_by_build
@@ -28,7 +29,8 @@ def rebuild(
     lab, builds = app.lab.configured, users_by_build(app.spec.services)
     if not builds:
         return {}
-    contexts = lab_images.lab_contexts(lab, {app.stack: app.spec}, ROOT, {})[app.stack]
+    rebuilt = lock.load(app.lab.stack, lab).rebuilt
+    contexts = lab_images.lab_contexts(lab, {app.stack: app.spec}, ROOT, rebuilt)[app.stack]
     built = DeployedBuild.all(app.lab.stack.resources())
     deployed = {image.service: image.settings for image in built if image.stack == app.stack}
     new_images: dict[str, Locked] = {}

@@ -79,6 +79,11 @@ class WrittenStack(Written):
         default=False,
         description="whether `update --unattended` installs the stack's new releases",
     )
+    builds_from: str | None = Field(
+        default=None,
+        description="the stack whose builds of the same files this one runs, instead of building "
+        "them, for example staging",
+    )
     imports: list[str] = Field(
         default_factory=list[str],
         description="the data folders without which the stack does not start, as in [./data]",

@@ -42,6 +42,15 @@ class PrivateFiles:
 
 
 @dataclass(frozen=True, kw_only=True)
+class BuildSource:
+    """The build of another stack that a service takes. ``rebuilt`` is that of its context."""
+
+    stack: str
+    repository: str
+    rebuilt: int
+
+
+@dataclass(frozen=True, kw_only=True)
 class Context:
     """A build context. ``ignore`` is its ``.dockerignore`` file, or ``None``.
 
@@ -67,6 +76,8 @@ class Context:
     """Those of the ``withheld`` lines that name a stack's env file or secret file."""
     rebuilt: int = 0
     """When `update` last gave the image a fresh base, by the lock file."""
+    source: BuildSource | None = None
+    """Where the image comes from, if the stack has ``buildsFrom``."""
     lacking: str = ""
     """Names a path of which the git clone lacks the content, with the remedy."""
 

@@ -4,7 +4,7 @@ It builds only if the build context, the build settings or the phones' platforms
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import Any, NotRequired, cast
 
 import pulumi
@@ -34,8 +34,9 @@ from components.images.registry import Registry
 from components.project import run_options
 from components.project.plan_data import PLANNED_TAG
 from components.pulumi_compat import recorded_inputs
+from components.remote.ssh import PhoneError
 
-from . import file_list
+from . import file_list, promoting
 from .build_context import Context
 from .pushing import (
     BuildProps,
@@ -72,7 +73,7 @@ class BuiltImageProvider(Provider):
         # A preview's copy of a commit is no git repository.
         is_named = plan_words.is_for_plan() and not run_options.current().copy_root
         if is_named and (known := _with_platforms(news, _olds)):
-            inputs[PLANNED_TAG] = new_name(known).tag
+            inputs[PLANNED_TAG] = new_name(promoting.as_source(known)).tag
         return CheckResult(inputs, [])
 
     def diff(self, _id: str, _olds: _Outputs, _news: BuildProps) -> DiffResult:
@@ -89,7 +90,7 @@ class BuiltImageProvider(Provider):
 
     def create(self, props: BuildProps) -> CreateResult:
         return CreateResult(
-            props["repository"], existing_build(props, []) or build_and_push(props, [])
+            props["repository"], existing_build(props, []) or _obtain(props, [], is_release=False)
         )
 
     def update(self, _id: str, _olds: _Outputs, _news: BuildProps) -> UpdateResult:
@@ -103,7 +104,10 @@ class BuiltImageProvider(Provider):
             )
         files = {**_olds.get("earlier_files", {}), _olds["tag"]: _last_files(_olds)}
         earlier_files = {tag: files[tag] for tag in before if files.get(tag)}
-        outputs = existing or build_and_push(_news, before)
+        # A refresh may have overwritten the digest in the outputs.
+        last = recorded_inputs().get("digest", _olds["digest"])
+        is_release = last not in (_news["digest"], *_news.get("former", ()))
+        outputs = existing or _obtain(_news, before, is_release=is_release)
         return UpdateResult({**outputs, "earlier_files": earlier_files})
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
@@ -118,6 +122,18 @@ class BuiltImageProvider(Provider):
     def delete(self, _id: str, _props: _Outputs) -> None:
         with reporting_phone_errors():
             delete_builds(_props)
+
+
+def _obtain(props: BuildProps, earlier: list[str], *, is_release: bool) -> dict[str, Any]:
+    """Builds or promotes the image. Only new files for a deployed stack must have been tested: a
+    first deployment, a new registry or a new processor cannot wait for the other stack."""
+    if "source" in props:
+        if outputs := promoting.promote(props, earlier) or existing_build(props, earlier):
+            return outputs
+        if is_release:
+            raise PhoneError(promoting.refusal(props))
+        echo(f"warning: {promoting.lack(props)}, so {props['stack']} builds them itself")
+    return build_and_push(props, earlier)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -187,6 +203,7 @@ def _recipe(context: Context, build: Build) -> dict[str, Any]:
         "target": build.target,
         "pull": build.pull,
         "no_cache": build.no_cache,
+        **({"source": asdict(context.source)} if context.source else {}),
     }
 
 
@@ -200,7 +217,15 @@ def rebuild(
         f"Correct this and update again, or write hold: [{saved['service']}] under "
         f"stacks.{saved['stack']} to update the other services."
     )
-    reference = build_and_push(props, [saved["tag"], *saved["earlier"]], remedy)["reference"]
+    earlier = [saved["tag"], *saved["earlier"]]
+    if context.source is None:
+        reference = build_and_push(props, earlier, remedy)["reference"]
+    elif promoted := promoting.promote(props, earlier):
+        reference = promoted["reference"]
+    else:
+        name = f"{saved['stack']}_{saved['service']}"
+        echo(f"warning: {name} keeps its base image, because {promoting.lack(props)}")
+        return ""
     with open_registry(props) as (_, api):
         old, new = (
             api.image_ids(props["repository"], image.partition("@")[2])
@@ -229,10 +254,12 @@ def _print_plan(news: Mapping[str, Any], last_files: str = "") -> None:
     else:
         what = ", ".join(platforms)
     line = f"{news['stack']}: would build {news['service']} for {what}"
+    if source := news.get("source"):
+        line = f"{news['stack']}: would promote {news['service']} from {source['stack']}"
     # cloudlet's own plan has these facts in the rows of the services.
     if not plan_words.is_for_plan():
         name = new_name(cast("BuildProps", {**news, "platforms": []}))
-        if name.commit:
+        if name.commit and not source:
             line += f", from {commit_name(name.commit, has_edits=name.has_edits)}"
         if changed := file_list.changes(last_files, news.get("files", "")):
             line += f"; changed since its last build: {changed}"

@@ -40,6 +40,14 @@ class PushLock(RunLock):
     being pushed, and one build already uses all of this computer's processors."""
 
 
+class SourceProps(TypedDict):
+    """A :class:`BuildSource` in Pulumi's state."""
+
+    stack: str
+    repository: str
+    rebuilt: float
+
+
 class StoredProps(TypedDict):
     """The inputs of a ``BuiltImage`` that are also its outputs."""
 
@@ -63,6 +71,7 @@ class StoredProps(TypedDict):
     rebuilt: NotRequired[float]
     pull: NotRequired[bool]
     no_cache: NotRequired[bool]
+    source: NotRequired[SourceProps]
 
 
 class BuildProps(StoredProps):
@@ -83,21 +92,22 @@ def existing_build(props: BuildProps, earlier: list[str]) -> dict[str, Any] | No
     """Returns the resource's outputs if the registry already has an image of the same files, as
     after a lost Pulumi state. A rebuild would change the digest, and restart the service."""
     with open_registry(props) as (_, api):
-        tag, digest = _find(api, props)
-    return _outputs(props, tag, digest, earlier) if digest else None
+        tag, digest = find(api, props)
+    return outputs(props, tag, digest, earlier) if digest else None
 
 
-def _find(api: RegistryApi, props: StoredProps) -> tuple[str, str]:
+def find(api: RegistryApi, props: StoredProps) -> tuple[str, str]:
     """Returns the tag and the digest of the registry's build of these files; empty without one."""
     tags = api.tags(props["repository"])
     for context_digest in (props["digest"], *props.get("former", ())):
-        tag = tag_with(_hash(props, context_digest), tags)
+        tag = tag_with(hash_of(props, context_digest), tags)
         if tag and (digest := api.digest(props["repository"], tag)):
             return tag, digest
     return "", ""
 
 
-def _outputs(props: BuildProps, tag: str, digest: str | None, earlier: list[str]) -> dict[str, Any]:
+def outputs(props: BuildProps, tag: str, digest: str | None, earlier: list[str]) -> dict[str, Any]:
+    """Returns the outputs of a ``BuiltImage`` whose image is in the registry."""
     kept = {key: value for key, value in props.items() if key not in (*_SECRET, PREVIEW)}
     reference = f"{place_of(props['place']).images}/{props['repository']}:{tag}@{digest}"
     return {**kept, "reference": reference, "tag": tag, "earlier": earlier}
@@ -114,7 +124,7 @@ def build_and_push(props: BuildProps, earlier: list[str], remedy: str = "") -> d
 
     with busy(), shared(PushLock), open_registry(props) as (session, api):
         started = time.monotonic()
-        tag = _tag(api, props, earlier) or new_name(props).tag
+        tag = known_tag(api, props, earlier) or new_name(props).tag
         folder, dockerfile, ignore = _paths(props)
         request = BuildRequest(
             folder=folder,
@@ -149,18 +159,18 @@ def build_and_push(props: BuildProps, earlier: list[str], remedy: str = "") -> d
                 advice = before + (remedy or f"Correct this, then `{hint('up')}` builds it.")
                 message = _explain_failure(props, host, str(error), refused, advice)
                 raise PhoneError(message) from None
-        _delete_other_tags(session, api, props["repository"], [tag, *earlier])
+        delete_other_tags(session, api, props["repository"], [tag, *earlier])
     seconds = time.monotonic() - started
     echo(
         f"{what}: built for {platforms} and in the registry after {seconds:.1f} s, as "
         f"{BuildName.of_tag(tag)}"
     )
-    return _outputs(props, tag, digest, earlier)
+    return outputs(props, tag, digest, earlier)
 
 
 def new_name(props: StoredProps) -> BuildName:
     """Returns the name that a first build of these files gets."""
-    build_hash = _hash(props, props["digest"])
+    build_hash = hash_of(props, props["digest"])
     return build_origin.name(build_hash, *_paths(props), props.get("withheld", ()))
 
 
@@ -169,13 +179,14 @@ def _paths(props: StoredProps) -> tuple[Path, Path, Path | None]:
     return Path(props["folder"]).expanduser(), Path(props["dockerfile"]).expanduser(), ignore
 
 
-def _tag(api: RegistryApi, props: StoredProps, earlier: list[str]) -> str:
+def known_tag(api: RegistryApi, props: StoredProps, earlier: list[str]) -> str:
     """Returns the tag that these files already have, or "". With the tag of a later commit, the
     same image would restart its services."""
-    return tag_with(_hash(props, props["digest"]), [*earlier, *api.tags(props["repository"])])
+    return tag_with(hash_of(props, props["digest"]), [*earlier, *api.tags(props["repository"])])
 
 
-def _hash(props: StoredProps, digest: str) -> str:
+def hash_of(props: StoredProps, digest: str) -> str:
+    """Returns the hash in the tag of a build whose context has this digest."""
     text = json.dumps([digest, sorted(props["platforms"]), *filter(None, [rebuilt_at(props)])])
     return hashlib.sha256(text.encode()).hexdigest()[:HASH_LENGTH]
 
@@ -201,12 +212,11 @@ def open_registry(props: StoredProps) -> Generator[tuple[Session, RegistryApi]]:
 def delete_builds(props: StoredProps) -> None:
     """Deletes all builds of this image from the registry."""
     with shared(PushLock), open_registry(props) as (session, api):
-        _delete_other_tags(session, api, props["repository"], [])
+        delete_other_tags(session, api, props["repository"], [])
 
 
-def _delete_other_tags(
-    session: Session, api: RegistryApi, repository: str, tags: list[str]
-) -> None:
+def delete_other_tags(session: Session, api: RegistryApi, repository: str, tags: list[str]) -> None:
+    """Deletes the repository's other builds. The caller must hold the ``PushLock``."""
     if api.keep(repository, tags):
         collect_garbage(session)
 

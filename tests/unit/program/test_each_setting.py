@@ -28,6 +28,8 @@ FILES = {
     "other.yml": WEB.replace("image: web", "image: other"),
     "data.yml": "services: {web: {image: web, volumes: ['data:/d']}}\nvolumes: {data}",
     "root.yml": WEB.replace("web,", "web, volumes: ['/var/run/docker.sock:/d'],"),
+    "built.yml": "services: {web: {build: .}}",
+    "Dockerfile": "FROM scratch",
     "lock.yml": f"'web:latest': {{digest: '{DIGEST}', platforms: [linux/arm64]}}",
 }
 # In each map by name, the entry `a` stands for all.
@@ -116,6 +118,9 @@ CHANGES = {
     "stacks.a.limits.memory": Change("64M", SERVICE),
     "stacks.a.limits.cpus": Change(0.5, SERVICE),
     "stacks.a.limits.pids": Change(50, SERVICE),
+    "stacks.a.buildsFrom": Change(
+        "b", "a-web-build", REGISTRY | {"stacks.a.file": "built.yml", "stacks.b.file": "built.yml"}
+    ),
     "stacks.a.stopped": Change(True, SERVICE),
     "stacks.a.failover": Change(True, "volumes volume-labels failover", DATA | MANAGERS),
     "stacks.a.failoverSize": Change(

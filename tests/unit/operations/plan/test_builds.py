@@ -67,6 +67,16 @@ def test_reverted_files_keep_the_name_of_their_first_build():
     assert service.changes == (ValueChange("image", "commit bbbbbbbb", "commit aaaaaaaa"),)
 
 
+def test_a_promoted_build_has_the_name_that_it_has_in_staging():
+    staging = {"repository": "staging/web", "users": [], "tag": B.tag, "earlier": []}
+    source = {"source": {"repository": "staging/web"}}
+    planned = replace(B, commit=C.commit)
+    tested = service_with(A, [A], planned, FILES[B], inputs=source, staging=staging)
+    assert tested.changes == (ValueChange("image", "commit aaaaaaaa", "commit bbbbbbbb"),)
+    untested = service_with(A, [A], C, FILES[C], inputs=source, staging=staging)
+    assert untested.changes == (ValueChange("image", "commit aaaaaaaa", "[known after up]"),)
+
+
 def test_the_comment_on_a_pull_request_has_both_commits_and_the_changed_files():
     def side(build, name):
         made = creation("")
