@@ -4,6 +4,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from cloudlet.operations import last_deployed
+from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.program import stack_files
 from components.base.errors import CloudletError
@@ -23,6 +24,12 @@ def remove(stack: PulumiStack, name: str, root: Path, show: Callable[[str], None
     edit = LabEdit(stack, root)
     stacks = edit.get("stacks")
     edit.require_stack(name)
+    for other in sorted(stacks.keys() - {name}):
+        if edit.get("stacks", other).get("buildsFrom") == name:
+            raise OperationError(
+                f"{other} runs the builds of {name}; first remove stacks.{other}.buildsFrom from "
+                f"{stack.file.name}, so that {other} builds its images itself"
+            )
     targets = {
         key: edit.get("names", key).get("service", to) for key, to in edit.get("names").items()
     }

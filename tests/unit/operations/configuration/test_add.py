@@ -159,6 +159,18 @@ def test_remove_leaves_the_names_of_a_stack_that_begins_alike(lab):
         remove(lab, "shopold", lab.root, lines.append)
 
 
+def test_remove_keeps_a_stack_whose_builds_another_one_runs(lab):
+    run(lab, "image: web", "staging")
+    lab.set_all({"cloudlet:stacks.shop.buildsFrom": "staging"})
+    before = lab.written
+    with pytest.raises(OperationError, match=r"remove stacks\.shop\.buildsFrom"):
+        remove(lab, "staging", lab.root, print)
+    assert lab.written == before
+    remove(lab, "shop", lab.root, print)
+    remove(lab, "staging", lab.root, print)
+    assert not lab.written.get("stacks")
+
+
 @pytest.mark.parametrize("prefix", ["", "secrets."])
 @pytest.mark.parametrize(
     ("value", "reason"), [("elevenchars\n", "at least 12"), ("ü" * 37, "74 bytes.*at most 72")]
