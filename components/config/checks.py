@@ -268,6 +268,17 @@ def _builds_from(written: Document) -> Iterator[ConfigProblem]:
                 text=f"{source} is no other stack of this lab; write the stack that tests the "
                 "builds, or remove this key",
             )
+            continue
+        chain = [name]
+        while source is not None and source not in chain:
+            chain.append(source)
+            source = written.text("stacks", source, "buildsFrom")
+        if source == name == min(chain):
+            yield ConfigProblem(
+                path=("stacks", name, "buildsFrom"),
+                text=f"{' and '.join(chain)} take their builds from each other, so none of them "
+                "builds; remove this key from the stack that tests the builds",
+            )
 
 
 def _backup(written: Document) -> Iterator[ConfigProblem]:

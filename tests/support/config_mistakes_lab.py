@@ -250,6 +250,11 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
         "stacks.web.buildsFrom: staging is no other stack of this lab; write the stack that tests "
         "the builds, or remove this key",
     ),
+    "builds from each other": (
+        {"stacks/web/buildsFrom": "test", "stacks/test": {"file": "web.yml", "buildsFrom": "web"}},
+        "stacks.test.buildsFrom: test and web take their builds from each other, so none of them "
+        "builds; remove this key from the stack that tests the builds",
+    ),
     "unknown key of a phone's ssh": (
         {"phones/phone-1/ssh": {"host": "127.0.0.1", "prot": 1}},
         "phones.phone-1.ssh.prot: unknown key; did you mean port?",
