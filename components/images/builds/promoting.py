@@ -46,7 +46,10 @@ def source_stack(props: StoredProps) -> str:
 
 def lack(props: StoredProps) -> str:
     """Returns the sentence that the other stack has no such build."""
-    return f"{source_stack(props)} has no build of the files in {props['folder']}"
+    return (
+        f"{source_stack(props)} has no build of the files in {props['folder']} for exactly "
+        f"{', '.join(props['platforms'])}"
+    )
 
 
 def refusal(props: StoredProps) -> str:

@@ -42,6 +42,13 @@ def test_new_files_that_staging_has_not_built_are_refused(made):
     assert len(made.builder.orders) == 2
 
 
+def test_the_refusal_names_the_processors_for_which_staging_must_build(made):
+    production = created()
+    created(**STAGING, **NEW, platforms=["linux/arm64"])
+    with pytest.raises(PhoneError, match=r"no build .* for exactly linux/arm/v7, linux/arm64\."):
+        updated(production, **PROMOTES, **NEW)
+
+
 def test_a_revert_needs_no_build_in_staging(made):
     first = created()
     created(**STAGING, **NEW)
