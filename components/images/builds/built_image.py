@@ -128,7 +128,9 @@ def _obtain(props: BuildProps, earlier: list[str], *, is_release: bool) -> dict[
     """Builds or promotes the image. Only new files for a deployed stack must have been tested: a
     first deployment, a new registry or a new processor cannot wait for the other stack."""
     if "source" in props:
-        if outputs := promoting.promote(props, earlier) or existing_build(props, earlier):
+        # A build that this stack has had before needs no further test.
+        own = existing_build(props, earlier)
+        if outputs := promoting.promote(props, earlier, is_release=is_release and not own) or own:
             return outputs
         if is_release:
             raise PhoneError(promoting.refusal(props))

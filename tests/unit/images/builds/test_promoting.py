@@ -6,10 +6,12 @@ from pathlib import Path
 import pytest
 
 from components.compose import Build
+from components.dynamic import targeting
 from components.images.builds import built_image
 from components.images.builds.build_context import BuildSource, Context
 from components.images.registry_api import RegistryApi
 from components.remote.ssh import PhoneError
+from components.state.raw import dynamic
 from tests.unit.images.builds.test_built_image import PROPS, check_out, created, made, updated
 
 __all__ = ["made"]
@@ -40,6 +42,21 @@ def test_new_files_that_staging_has_not_built_are_refused(made):
     with pytest.raises(PhoneError, match=r"staging has no build .* `make up APP=staging`"):
         updated(production, **PROMOTES, **NEW)
     assert len(made.builder.orders) == 2
+
+
+def test_a_build_is_promoted_only_when_staging_runs_it(made, monkeypatch):
+    production, old, new = created(), created(**STAGING), created(**STAGING, **NEW)
+
+    def staging_runs(build):
+        spec = {"TaskTemplate": {"ContainerSpec": {"Image": build["reference"]}}}
+        state = [{"type": dynamic("Rollout"), "inputs": {"spec": spec}}]
+        monkeypatch.setattr(targeting, "state", lambda: state)
+
+    staging_runs(old)
+    with pytest.raises(PhoneError, match=r"does not run them.*`make up APP=staging`"):
+        updated(production, **PROMOTES, **NEW)
+    staging_runs(new)
+    assert digest(updated(production, **PROMOTES, **NEW)) == digest(new)
 
 
 def test_the_refusal_names_the_processors_for_which_staging_must_build(made):
