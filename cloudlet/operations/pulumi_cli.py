@@ -26,6 +26,9 @@ from components.state.records import Saved
 from .errors import OperationError
 
 ROOT = lab_folder()
+# Pulumi rewrites a local state in place. A command that reads it just then has changed nothing.
+_HALF_WRITTEN = "failed to load checkpoint"
+_ATTEMPTS = 3
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -218,6 +221,10 @@ class PulumiStack:
     def _capture(self, *arguments: str, given: str = "") -> CompletedProcess[str]:
         words = (*arguments, "--stack", self.name, "--non-interactive")
         try:
+            for _ in range(_ATTEMPTS - 1):
+                done = process.capture(Launch(words, ROOT), given=given)
+                if not done.returncode or _HALF_WRITTEN not in done.stderr:
+                    return done
             return process.capture(Launch(words, ROOT), given=given)
         except SetupError as error:
             return CompletedProcess(words, 1, "", str(error))
@@ -226,6 +233,11 @@ class PulumiStack:
         done = self._capture(*arguments, given=given)
         if done.returncode == 0:
             return done.stdout
+        if _HALF_WRITTEN in done.stderr:
+            raise OperationError(
+                f"cannot read the Pulumi state of the lab {self.name}: {_last_error(done.stderr)}. "
+                "If a different command is changing the lab, repeat yours when that has ended"
+            )
         raise OperationError(
             passphrase_advice(self.name, done.stderr)
             or _last_error(done.stderr)

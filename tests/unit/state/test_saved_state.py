@@ -13,6 +13,7 @@ import pulumi
 import pytest
 from pulumi.dynamic.dynamic import serialize_provider
 
+from cloudlet.operations import pulumi_cli
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.dynamic import Provider, program_state, targeting
@@ -121,3 +122,13 @@ def test_a_state_file_without_a_checkpoint_is_not_an_empty_state(tmp_path, text)
     empty = CompletedProcess([], 0, '{"version": 3, "deployment": {"manifest": {}}}', "")
     with pytest.raises(saved_state.UnreadableStateError, match="damaged"):
         saved_state.read("school", file, lambda: empty)
+
+
+def test_a_command_waits_out_a_state_that_another_is_writing_or_names_that_cause(monkeypatch):
+    torn = CompletedProcess([], 255, "", "error: failed to load checkpoint: EOF")
+    answers = [torn, CompletedProcess([], 0, "[]", ""), *[torn] * 3]
+    monkeypatch.setattr(pulumi_cli, "Launch", Mock())
+    monkeypatch.setattr(pulumi_cli.process, "capture", Mock(side_effect=answers))
+    assert PulumiStack(name="school").size() is None
+    with pytest.raises(OperationError, match="If a different command is changing the lab"):
+        PulumiStack(name="school").size()
