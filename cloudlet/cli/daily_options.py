@@ -1,8 +1,9 @@
 """Arguments and options of the commands for one service, such as `exec` and `logs`."""
 
+import os
 import re
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from datetime import datetime
 from typing import Any, Final
 
@@ -17,6 +18,7 @@ from components.project.selection import default_lab
 from . import completers, options
 
 _DURATION: Final = re.compile(r"([0-9]{1,6}(ms|[hms]))+")
+_VARIABLE: Final = re.compile(r"\w[\w.:/-]*")
 
 
 class EndsAtCommand(click.Command):
@@ -34,7 +36,8 @@ class EndsAtCommand(click.Command):
         plain = [
             place
             for place, word in enumerate(before_dashes)
-            if not word.startswith("-") and not (place and before_dashes[place - 1] in valued)
+            if not word.startswith("-")
+            and not (place and _awaits_value(before_dashes[place - 1], valued))
         ]
         if len(plain) > 1:
             if any(word.partition("=")[0] == "--stack" for word in before_dashes[plain[1] :]):
@@ -44,6 +47,14 @@ class EndsAtCommand(click.Command):
                 )
             args = [*args[: plain[1]], "--", *args[plain[1] :]]
         return super().parse_args(ctx, args)
+
+
+def _awaits_value(word: str, valued: Container[str]) -> bool:
+    """Returns whether the next word is the value of this option, as after `-u` or `-itu`."""
+    if word.startswith("--") or not word.startswith("-"):
+        return word in valued
+    takes_value = [f"-{letter}" in valued for letter in word[1:]]
+    return takes_value[-1:] == [True] and not any(takes_value[:-1])
 
 
 def lab_settings(context: click.Context) -> dict[str, Any]:
@@ -104,12 +115,50 @@ def ports(text: str) -> str:
     return text
 
 
+def ignored(*names: str, is_flag: bool = True) -> Any:
+    """Declares an option of Compose that would change nothing here, for lines from manuals."""
+    return click.option(*names, is_flag=is_flag, hidden=True, expose_value=False)
+
+
+def refused(*names: str, remedy: str, is_flag: bool = True) -> Any:
+    """Declares an option of Compose that cloudlet lacks, whose error says what to do instead."""
+
+    def refuse(_context: click.Context, _parameter: click.Parameter, value: object) -> None:
+        if value:
+            raise click.UsageError(f"{names[-1]} is not supported; {remedy}")
+
+    return click.option(*names, is_flag=is_flag, hidden=True, expose_value=False, callback=refuse)
+
+
 def terminal(handler: Callable[..., Any]) -> Callable[..., Any]:
     """Declares --no-tty. Accepts -it out of habit from Docker, as a terminal is detected anyway."""
-    for letter in "ti":
-        handler = click.option(f"-{letter}", is_flag=True, hidden=True, expose_value=False)(handler)
+    handler = ignored("-t", "--tty")(ignored("-i", "--interactive")(handler))
     text = "Give the command no terminal."
-    return click.option("-T", "--no-tty", is_flag=True, help=text)(handler)
+    return click.option("-T", "--no-tty", "--no-TTY", is_flag=True, help=text)(handler)
+
+
+def _variables(
+    _context: click.Context, _parameter: click.Parameter, pairs: tuple[str, ...]
+) -> dict[str, str]:
+    """Parses each -e. As in Docker, a lone name gets this computer's value, if it has one. No error
+    has a value, which may be a secret."""
+    values: dict[str, str] = {}
+    for pair in pairs:
+        name, equals, value = pair.partition("=")
+        if not _VARIABLE.fullmatch(name):
+            raise click.BadParameter("it does not begin with a name; write NAME=VALUE, or NAME")
+        if equals or name in os.environ:
+            values[name] = value if equals else os.environ[name]
+    for name, value in values.items():
+        if re.search("[\ud800-\udfff]", value):
+            raise click.BadParameter(f"the value of {name} is not UTF-8")
+    return values
+
+
+def _absolute(path: str) -> str:
+    if path and not path.startswith("/"):
+        raise click.BadParameter(f"{path!r} is not an absolute path; write one like /app")
+    return path
 
 
 def has_terminal(*, no_tty: bool) -> bool:
@@ -120,6 +169,17 @@ def has_terminal(*, no_tty: bool) -> bool:
 
 command_words = click.argument("cmd", nargs=-1, metavar="[COMMAND]...")
 user = click.option("-u", "--user", default="", help="Run it as this user of the container.")
+variables = click.option(
+    "-e",
+    "--env",
+    multiple=True,
+    callback=_variables,
+    metavar="NAME[=VALUE]",
+    help="Set a variable. Without VALUE, it gets the one on your computer.",
+)
+workdir = click.option(
+    "-w", "--workdir", default="", type=_absolute, metavar="PATH", help="Run it in this folder."
+)
 wide = click.option("--wide", is_flag=True, help="Show all columns, and wrap no line.")
 as_json = click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 phone = options.phone_option("Use the task on this phone.")

@@ -91,6 +91,7 @@ def _refuse_late_variable(words: Sequence[str]) -> None:
     if not leading or (target := leading[0]) not in (*TARGETS, "pulumi"):
         return
     options = [known.option for known in TARGETS.get(target, ()) if known.kind == "option"]
+    options += ["-e", "--env"] if target in ("exec", "run") else []
     for previous, word in pairwise(leading):
         if (target, previous, word) == ("lab", "usb", "run"):
             # The rest is a command of its own, which names its lab itself.

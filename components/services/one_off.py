@@ -1,13 +1,11 @@
 """Describes the Swarm service that carries a one-off container of `run`. Does no I/O.
 
-Swarm gives secrets and networks only to tasks, but passes no input to a task's command. So the task
-only waits, with the phone's BusyBox because the image may have no shell, and `docker exec` runs the
-command in it (components/placement/README.md).
+Swarm gives secrets and networks only to tasks, so the container is one
+(components/placement/README.md). :mod:`command_start` has the way in which its command starts.
 """
 
 import posixpath
-import shlex
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass
 from typing import cast
@@ -24,35 +22,28 @@ from components.compose.keys.labels import is_on
 from components.compose.model import MountType
 from components.remote.swarm_objects import MountSpec, PortSpec, ServiceSpec
 
+from . import command_start
 from .specs.disk_marks import mounts_of
 from .specs.docker_spec import constraints_of
 
 # The container ends, and its service is removed, after so long without a line from the client.
 LEASE_SECONDS = 60
 _TOOLS = "/.cloudlet"
-# The service's own words may have a secret, so they get to `docker exec` through this label.
-_WORDS_LABEL = "cloudlet.one-off.words"
 # Marks the carrier that keeps a service off its data. That service may have no guard port.
 _WRITER_LABEL = "cloudlet.one-off.writer"
-# The end of the first process would kill the command, so it first asks the command to stop.
-_WAIT = (
-    f"trap : TERM; while read -r -t {LEASE_SECONDS} line; do :; done; kill -TERM -1; "
-    f"n=0; while kill -0 -1 && [ $((n += 1)) -le {LEASE_SECONDS} ]; do read -r -t 1 line; done"
-)
-_EXEC = (
-    f"""own=$(docker inspect --format '{{{{index .Config.Labels "{_WORDS_LABEL}"}}}}' "$1") && """
-    'eval "exec docker exec $2 $own $3"'
-)
 
 
 @dataclass(frozen=True, kw_only=True)
 class OneOff:
     """What the user asks for. As in Compose, ``command`` replaces the service's command, and an
-    ``entrypoint``, even an empty one, replaces its entrypoint and drops its command."""
+    ``entrypoint``, even an empty one, replaces its entrypoint and drops its command. The values of
+    ``variables`` may be secrets."""
 
     command: Sequence[str] = ()
     entrypoint: Sequence[str] | None = None
     user: str = ""
+    workdir: str = ""
+    variables: Mapping[str, str] = frozendict()
     phone: str = ""
     read_only: bool = False
 
@@ -110,7 +101,13 @@ def placement_of(spec: ServiceSpec) -> list[str]:
 
 
 def carrier(
-    service: ServiceSpec, asked: OneOff, *, name: str, node: str, busybox: Sequence[str]
+    service: ServiceSpec,
+    asked: OneOff,
+    *,
+    name: str,
+    node: str,
+    busybox: Sequence[str],
+    terminal: bool,
 ) -> ServiceSpec:
     """Returns the spec of the service that waits on ``node``. ``busybox`` has the paths of that
     phone's BusyBox and its libraries.
@@ -123,23 +120,32 @@ def carrier(
             mount["ReadOnly"] = True
     task, label = spec["TaskTemplate"], {ONE_OFF_LABEL: service["Name"]}
     container = task["ContainerSpec"]
-    tools = {path: f"{_TOOLS}/{posixpath.basename(path)}" for path in busybox}
-    container["Mounts"] = mounts_of(spec) + [
-        MountSpec(Type="bind", Source=path, Target=target, ReadOnly=True)
-        for path, target in tools.items()
+    container["Mounts"] = [
+        *mounts_of(spec),
+        *(
+            MountSpec(Type="bind", Source=path, Target=_tool(path), ReadOnly=True)
+            for path in busybox
+        ),
+        MountSpec(Type="tmpfs", Target=command_start.START_FOLDER),
     ]
-    container["Labels"] = label | {_WORDS_LABEL: shlex.join(_own_words(service, asked))}
-    container["Command"], container["Args"] = _start([*tools.values()]), ["sh", "-c", _WAIT]
+    container["Labels"] = dict(label)
+    container["Command"] = busybox_words(busybox)
+    container["Args"] = ["sh", "-c", command_start.waiting_text(LEASE_SECONDS, terminal=terminal)]
     container["User"] = asked.user or container.get("User", "")
+    container["Dir"] = asked.workdir or container.get("Dir", "")
     container["Healthcheck"] = {"Test": ["NONE"]}
-    container["OpenStdin"], container["TTY"], container["StopSignal"] = True, False, "SIGTERM"
+    container["OpenStdin"], container["TTY"] = True, terminal
+    if asked.entrypoint is not None and not asked.entrypoint:
+        # No entrypoint needs to be process 1, where a plain command would ignore Ctrl-C.
+        container["Init"] = True
     if not is_alone:
         # Docker's DNS would answer a hostname with both containers. Only a writer needs it, as data
         # may be stored under it, like RabbitMQ's.
         container.pop("Hostname", None)
     task["Networks"] = [{**network, "Aliases": []} for network in task.get("Networks") or ()]
     task["RestartPolicy"] = {"Condition": "none"}
-    task.pop("LogDriver", None)
+    # The output may be a dump or a secret, which must not stay on the phone.
+    task["LogDriver"] = {"Name": "none"}
     # The phone may have no room for a second reservation.
     task.get("Resources", {}).pop("Reservations", None)
     # With the volumes' constraints, Swarm stops the container if a failover takes the data away.
@@ -154,9 +160,14 @@ def carrier(
     )
 
 
-def _start(files: Sequence[str]) -> list[str]:
-    """Returns the words that run BusyBox with its own loader and libraries, not the image's."""
-    program, *libraries = files
+def _tool(path: str) -> str:
+    return f"{_TOOLS}/{posixpath.basename(path)}"
+
+
+def busybox_words(busybox: Sequence[str]) -> list[str]:
+    """Returns the words that run the phone's BusyBox in the container, with its own loader and
+    libraries, not the image's."""
+    program, *libraries = map(_tool, busybox)
     loader = next((file for file in libraries if file.startswith(f"{_TOOLS}/ld-")), None)
     if not loader:
         return [program]
@@ -165,31 +176,19 @@ def _start(files: Sequence[str]) -> list[str]:
     return [loader, "--library-path", _TOOLS, "--preload", others, program]
 
 
-def _own_words(service: ServiceSpec, asked: OneOff) -> list[str]:
-    """Returns what remains of the entrypoint and command in the service's spec."""
-    if asked.entrypoint is not None:
-        return []
-    container = service["TaskTemplate"]["ContainerSpec"]
-    entrypoint = container.get("Command") or []
-    command = [] if asked.command else container.get("Args") or []
-    # One empty word means "no entrypoint".
-    return [*(entrypoint if entrypoint != [""] else ()), *command]
-
-
-def exec_line(
+def words_of(
     service: ServiceSpec,
     asked: OneOff,
-    container: str,
     *,
     image_entrypoint: Sequence[str],
     image_command: Sequence[str],
-    terminal: bool,
 ) -> list[str]:
-    """Returns the command for the phone that runs the user's command in the ``container``."""
+    """Returns the entrypoint and the command, as Compose chooses them. They may have a secret."""
+    if asked.entrypoint is not None:
+        return [*asked.entrypoint, *asked.command]
     own = service["TaskTemplate"]["ContainerSpec"]
-    before, after = asked.entrypoint or (), asked.command
-    if asked.entrypoint is None and not own.get("Command"):
-        before = image_entrypoint
-        after = after or (() if own.get("Args") else image_command)
-    start = shlex.join(["-it" if terminal else "-i", container, *before])
-    return ["sh", "-c", _EXEC, "sh", container, start, shlex.join(after)]
+    command = asked.command or own.get("Args") or ()
+    if entrypoint := own.get("Command"):
+        # One empty word means "no entrypoint".
+        return [*(entrypoint if entrypoint != [""] else ()), *command]
+    return [*image_entrypoint, *(command or image_command)]

@@ -12,6 +12,7 @@ lazy from components.services.one_off import OneOff
 
 # Docker and shells end with these if they cannot start the program.
 _NOT_STARTED = (126, 127)
+_NO_PORTS = "the container gets no requests, so write ports in the compose file"
 
 
 def _words(line: str) -> list[str]:
@@ -28,9 +29,25 @@ def _words(line: str) -> list[str]:
 @click.option("--read-only", is_flag=True, help="Only read its data, so that the service goes on.")
 @options.phone_option("Start the container on this phone.")
 @daily_options.user
+@daily_options.variables
+@daily_options.workdir
 @daily_options.terminal
-# Accepts --rm out of habit from Compose; the container is always removed.
-@click.option("--rm", is_flag=True, hidden=True, expose_value=False)
+# The container is always removed, and no other service starts for it.
+@daily_options.ignored("--rm")
+@daily_options.ignored("--no-deps")
+@daily_options.ignored("--remove-orphans")
+@daily_options.ignored("--quiet-pull")
+@daily_options.ignored("--name", is_flag=False)
+@daily_options.refused("-d", "--detach", remedy="for long work, declare a job in the compose file")
+@daily_options.refused("--build", remedy="`up` builds the image, so run that first")
+@daily_options.refused("-P", "--service-ports", remedy=_NO_PORTS)
+@daily_options.refused("-p", "--publish", is_flag=False, remedy=_NO_PORTS)
+@daily_options.refused(
+    "-v",
+    "--volume",
+    is_flag=False,
+    remedy="give the command a file on standard input, or copy it into a volume with `cp`",
+)
 @options.yes
 @options.stack
 def run(  # noqa: PLR0913, PLR0917  one for each option
@@ -40,6 +57,8 @@ def run(  # noqa: PLR0913, PLR0917  one for each option
     read_only: bool,
     phone: str,
     user: str,
+    env: dict[str, str],
+    workdir: str,
     no_tty: bool,
     yes: bool,
     stack: str,
@@ -53,7 +72,15 @@ def run(  # noqa: PLR0913, PLR0917  one for each option
     if entrypoint == [] and not cmd:
         raise click.UsageError("with an empty --entrypoint, write a command")
     lab = prepare.reach(stack, phone=phone)
-    asked = OneOff(command=cmd, entrypoint=entrypoint, user=user, phone=phone, read_only=read_only)
+    asked = OneOff(
+        command=cmd,
+        entrypoint=entrypoint,
+        user=user,
+        workdir=workdir,
+        variables=env,
+        phone=phone,
+        read_only=read_only,
+    )
     if asked == OneOff() and run_job.run_if_scheduled(lab, service, echo):
         return 0
     terminal = daily_options.has_terminal(no_tty=no_tty)

@@ -4,10 +4,12 @@ The container takes the guard port of a service that writes data. So Swarm itsel
 waiting, and starts it when the container has ended, whatever has become of this process.
 """
 
+import math
+import os
 import secrets
 import shlex
 import sys
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Sequence
 from contextlib import ExitStack, contextmanager, redirect_stdout, suppress
 from http import HTTPStatus
 from threading import Event, Thread
@@ -20,13 +22,13 @@ from components.base.polling import poll, wait_until
 from components.compose.identifiers import ONE_OFF_LABEL
 from components.images import registry_login
 from components.project.hints import hint, option_hint
-from components.remote import shell
+from components.remote import shell, streams
 from components.remote.engine_api import Engine, EngineError, auth_headers, engine
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, Session, connect, connection_error
 from components.remote.swarm_api import force_update, update_spec
 from components.remote.swarm_objects import ServiceSpec
-from components.services import carriers, job_runs, one_off, stopping
+from components.services import carriers, command_start, job_runs, one_off, stopping
 from components.services.one_off import LEASE_SECONDS, OneOff
 from components.services.readiness.convergence import ALIVE
 from components.services.readiness.task_records import UNASSIGNED, container_id, is_wanted
@@ -70,30 +72,46 @@ def run(
     with ExitStack() as stack:
         phone = stack.enter_context(connect(host))
         busybox = run_script(phone, _SCRIPT, "busybox_files", root=False).splitlines()
-        spec = one_off.carrier(place.spec, asked, name=carrier, node=place.node, busybox=busybox)
+        spec = one_off.carrier(
+            place.spec, asked, name=carrier, node=place.node, busybox=busybox, terminal=terminal
+        )
         remover = shell.command("remove_after", carrier, str(LEASE_SECONDS))
         session = stack.enter_context(connect(manager))
-        stack.enter_context(_lease(session, remover, shell.script(_SCRIPT)))
+        stack.enter_context(_lease(session, remover))
         stack.callback(_remove, lab, host, spec, echo)
         with engine(manager) as client:
             client.post("/services/create", spec, headers=auth_headers(login))
             container = _await_start(client, carrier, place, echo)
-        attach = shlex.join(["docker", "attach", "--sig-proxy=false", container])
-        stack.enter_context(_lease(phone, attach))
+        grace = str(math.ceil(stopping.grace_seconds(spec["TaskTemplate"])))
+        stopper = shell.command("stop_after", container, str(LEASE_SECONDS), grace)
+        stack.enter_context(_lease(phone, stopper))
         # From now on, other commands see the container. One may have begun since the first look.
         one_off_place.refuse_busy_data(place.spec, running.read_from(manager), asked)
-        with engine(host) as client:
-            image = client.get(f"/containers/{container}/json")["Image"]
-            defaults = client.get(f"/images/{image}/json")["Config"]
-        line = one_off.exec_line(
-            place.spec,
-            asked,
-            container,
-            image_entrypoint=defaults.get("Entrypoint") or (),
-            image_command=defaults.get("Cmd") or (),
-            terminal=terminal,
-        )
+        tools = one_off.busybox_words(busybox)
+        _send_command(phone, container, tools, place.spec, asked)
+        line = command_start.attach_line(container, tools, terminal=terminal)
         return ssh_command.run_attached(host, line, terminal=terminal)
+
+
+def _send_command(
+    phone: Session, container: str, busybox: Sequence[str], service: ServiceSpec, asked: OneOff
+) -> None:
+    """Tells the waiting container what to run. Only now is the image surely on the phone."""
+    with engine(phone.host) as client:
+        facts = client.get(f"/containers/{container}/json")
+        defaults = client.get(f"/images/{facts['Image']}/json")["Config"]
+    words = one_off.words_of(
+        service,
+        asked,
+        image_entrypoint=defaults.get("Entrypoint") or (),
+        image_command=defaults.get("Cmd") or (),
+    )
+    if not words:
+        raise OperationError(f"{service['Name']} has no command of its own; write one")
+    text = command_start.start_text(busybox, words, asked.variables, facts["Config"]["Env"] or ())
+    write = ["docker", "exec", "-i", container, *busybox, "dd", f"of={command_start.START_FILE}"]
+    # Docker prints its reason for a failed start on standard output.
+    streams.send(phone, f"{shlex.join(write)} >&2", [os.fsencode(text)])
 
 
 def _login(lab: RecordedLab, host: Host, image: str) -> str:
@@ -130,8 +148,8 @@ def _confirm(place: Place, snapshot: running.SwarmSnapshot, now: float) -> None:
 
 
 @contextmanager
-def _lease(session: Session, command: str, script: str = "") -> Generator[None]:
-    """Sends a line to a command every few seconds. Waits for the first line of a ``script``."""
+def _lease(session: Session, command: str) -> Generator[None]:
+    """Starts a command of the script, awaits its first line, and sends it one every few seconds."""
     channel, ended = session.open_channel(command), Event()
 
     def renew() -> None:
@@ -141,8 +159,8 @@ def _lease(session: Session, command: str, script: str = "") -> Generator[None]:
 
     try:
         channel.settimeout(LEASE_SECONDS)
-        channel.sendall(f"{script}\n".encode())
-        if script and not channel.recv(1):
+        channel.sendall(f"{shell.script(_SCRIPT)}\n".encode())
+        if not channel.recv(1):
             raise EOFError
     except (OSError, EOFError) as error:
         raise connection_error(session.host, error) from None

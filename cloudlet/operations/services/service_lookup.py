@@ -47,9 +47,14 @@ def service(name: str, running: SwarmSnapshot, recorded: RecordedState) -> Swarm
 
 
 def task(
-    chosen: SwarmService, running: SwarmSnapshot, hosts: Mapping[str, object], phone: str = ""
+    chosen: SwarmService,
+    running: SwarmSnapshot,
+    hosts: Mapping[str, object],
+    phone: str = "",
+    index: int = 0,
 ) -> Task:
-    """Returns a task of the service with a container on one of ``hosts``; on ``phone``, if given.
+    """Returns a task of the service with a container on one of ``hosts``; on ``phone``, and the
+    replica with the number ``index``, if given.
 
     If no such task is healthy yet, it returns one that is starting, so that users can debug it.
 
@@ -72,7 +77,14 @@ def task(
     if not there:
         phones = ", ".join(dict.fromkeys(map(running.phone_of, alive)))
         raise OperationError(f"{chosen.name} has no task on {phone!r}; it runs on {phones}")
-    return there[0]
+    if not index:
+        return there[0]
+    # The tasks of a global service have no number.
+    numbered = {task.slot or place: task for place, task in reversed([*enumerate(there, 1)])}
+    if index not in numbered:
+        known = ", ".join(map(str, sorted(numbered)))
+        raise OperationError(f"{chosen.name} has no running replica {index}; write one of {known}")
+    return numbered[index]
 
 
 def refuse_stopped(chosen: SwarmService) -> None:

@@ -52,6 +52,13 @@ services:
     command: [sh, -c, "echo migrated >>/data/runs; cat /data/runs"]
     volumes: [migrations:/data]
     deploy: {restart_policy: {condition: on-failure}}
+  panel:
+    image: busybox:1
+    user: "1234"
+    read_only: true
+    environment: {discovery.type: single-node, KEPT: service}
+    entrypoint: [sh, -c, '[ $$$$ = 1 ] || exit 100; exec "$$@"', sh]
+    command: [sh, -c, "trap exit TERM; while :; do sleep 1; done"]
   coffee:
     image: juangonzalout/go-coffeeshop-product:latest
     deploy: {replicas: 0}
@@ -90,7 +97,11 @@ def leftovers(lab):
 def helpers(lab):
     listed = "cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\\0' ' '"
     processes = " ".join(lab.on(phone, listed) for phone in lab.phones)
-    return [words for words in ("remove_after run-", "attach --sig-proxy") if words in processes]
+    return [
+        words
+        for words in ("remove_after run-", "stop_after ", "attach --sig-proxy")
+        if words in processes
+    ]
 
 
 def runs(lab, service):
@@ -136,6 +147,31 @@ class TestOneOff:
         assert (done.returncode, done.stderr, done.stdout == DATA) == (3, b"fresh\n", True)
         assert tasks_of(lab, f"{shop}_store") == before
         assert not leftovers(lab)
+
+    def test_the_entrypoint_is_process_1_and_its_input_ends(self, lab):
+        done = run(lab, "panel", "cat", "/dev/stdin", "/proc/1/comm", given=b"hello\n")
+        assert (done.returncode, done.stdout, done.stderr) == (0, b"hello\ncat\n", b"")
+        assert run(lab, "panel", "--entrypoint=", "sh", "-c", "exit 5").returncode == 5
+
+    @pytest.mark.parametrize("command", ["run", "exec"])
+    def test_the_options_of_compose_work(self, lab, command):
+        values = {"KEY": "it's\n{{two}} lines", "DOCKER_HOST": " Ё $HOME", "a.b": "c"}
+        options = [word for pair in values.items() for word in ("-e", "=".join(pair))]
+        show = "id -u; pwd; cat /proc/$$/environ"
+        words = lab.command(command, "-T", "-w", "/tmp", "-u", "33", *options, "panel", "sh")
+        done = subprocess.run(
+            words,
+            input=show,
+            cwd=ROOT,
+            env=lab.environment,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        user, folder, variables = done.stdout.split("\n", 2)
+        assert (done.returncode, user, folder) == (0, "33", "/tmp"), done.stderr
+        expected = values | {"discovery.type": "single-node", "KEPT": "service"}
+        assert {*map("=".join, expected.items())} <= {*variables.split("\0")}
 
     def test_a_working_service_stops_only_with_consent(self, lab, shop):
         before = tasks_of(lab, f"{shop}_store")

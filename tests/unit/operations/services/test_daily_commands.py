@@ -118,6 +118,8 @@ def test_ps_of_a_stack_lists_its_tasks(capsys) -> None:
         ("-it shop_web -- ls -l --stack x", "phone-2", "-i shop_web-2 ls -l --stack x"),
         ("shop_web --phone phone-1 -u 0 id -u", "phone-1", "-i --user=0 shop_web-1 id -u"),
         ("--stack dev db -- git log -- a", "phone-2", "-i shop_db-2 git log -- a"),
+        ("-Tw /app db pwd", "phone-2", "-i --workdir=/app shop_db-2 pwd"),
+        ("-d --privileged --index 1 shop_web id", "phone-1", "-d --privileged shop_web-1 id"),
         ("db git log -- a", "phone-2", "-i shop_db-2 git log -- a"),
     ],
 )
@@ -146,6 +148,7 @@ def test_exec_finds_the_phone_and_passes_the_command_on(sent, typed, phone, line
         ("exec cache", "cache is missing in the swarm; `make refresh up` recreates it"),
         ("exec shop", "shop is a stack; write one of its services: shop_db, shop_web"),
         ("forward wiki_web 80", "wiki_web has no running task; `make status` says why"),
+        ("exec --index 3 shop_web", "shop_web has no running replica 3; write one of 1, 2"),
         ("exec db --phone phone-1", "shop_db has no task on 'phone-1'; it runs on phone-2"),
     ],
 )

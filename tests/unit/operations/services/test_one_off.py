@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import os
 import shlex
-import subprocess
 from contextlib import nullcontext
 from dataclasses import replace
 from typing import Any
@@ -49,7 +47,12 @@ def database(**container: Any) -> Answer:
 
 def carrier(db: Answer, busybox: tuple[str, ...] = ("/bin/busybox",), **asked: Any) -> Any:
     return one_off.carrier(
-        db["Spec"], OneOff(**asked), name="run-1-shop_db", node="id-phone-2", busybox=busybox
+        db["Spec"],
+        OneOff(**asked),
+        name="run-1-shop_db",
+        node="id-phone-2",
+        busybox=busybox,
+        terminal=False,
     )
 
 
@@ -97,24 +100,67 @@ def test_a_busybox_with_libraries_runs_through_its_own_loader() -> None:
         ({}, {"entrypoint": [], "command": ["ls"]}, "ls"),
     ],
 )
-def test_entrypoint_and_command_are_as_in_compose_and_no_secret_is_in_the_line(
-    own, asked, expected, tmp_path
-) -> None:
-    db = database(**own)
-    labels = carrier(db, **asked)["TaskTemplate"]["ContainerSpec"]["Labels"]
-    (tmp_path / "docker").write_text(
-        '#!/bin/sh\nif [ "$1" = inspect ]; then echo "$WORDS"; else printf "%s\\n" "$@"; fi\n'
-    )
-    (tmp_path / "docker").chmod(0o755)
+def test_entrypoint_and_command_are_as_in_compose(own, asked, expected) -> None:
     image = {"image_entrypoint": ["init"], "image_command": ["serve"]}
-    line = one_off.exec_line(db["Spec"], OneOff(**asked), "id", terminal=False, **image)
-    variables = {
-        "PATH": f"{tmp_path}:{os.defpath}",
-        "WORDS": labels["cloudlet.one-off.words"],
-    }
-    printed = subprocess.check_output(line, env=variables, text=True)
-    assert printed.splitlines() == ["exec", "-i", "id", *shlex.split(expected)]
-    assert "s3cret" not in shlex.join(line)
+    words = one_off.words_of(database(**own)["Spec"], OneOff(**asked), **image)
+    assert words == shlex.split(expected)
+
+
+def test_neither_swarm_nor_a_log_gets_a_secret_of_the_command() -> None:
+    spec = carrier(database(Args=["s3cret"]), command=["s3cret"], variables={"KEY": "s3cret"})
+    assert "s3cret" not in str(spec)
+    assert spec["TaskTemplate"]["LogDriver"] == {"Name": "none"}
+
+
+@pytest.mark.parametrize(
+    ("entrypoint", "has_init"), [(None, False), (["/init"], False), ([], True)]
+)
+def test_only_an_empty_entrypoint_leaves_process_1_to_an_init(entrypoint, has_init) -> None:
+    container = carrier(database(), entrypoint=entrypoint)["TaskTemplate"]["ContainerSpec"]
+    assert container.get("Init", False) is has_init
+
+
+@pytest.mark.parametrize(
+    "typed",
+    [
+        "--rm --no-deps -T -e A=b=c -e HERE -e UNSET -w /app -u 33 wiki ls -e x",
+        "-itu 33 --env A=b=c -eHERE --workdir=/app --name once --no-TTY wiki ls -e x",
+        "wiki --interactive --tty -ite A=b=c -e HERE -w /app -u33 ls -e x",
+    ],
+)
+def test_a_line_of_docker_compose_run_works(monkeypatch, typed) -> None:
+    monkeypatch.setenv("HERE", "mine")
+    monkeypatch.setattr(prepare, "reach", Mock())
+    monkeypatch.setattr(run_one_off, "run", run := Mock(return_value=0))
+    assert cli.main(["run", *typed.split()]) == 0
+    variables = {"A": "b=c", "HERE": "mine"}
+    asked = OneOff(command=("ls", "-e", "x"), user="33", workdir="/app", variables=variables)
+    assert run.call_args.args[1:3] == ("wiki", asked)
+
+
+def test_a_variable_of_the_command_does_not_choose_the_lab(monkeypatch) -> None:
+    monkeypatch.setattr(prepare, "reach", Mock())
+    monkeypatch.setattr(run_one_off, "run", run := Mock(return_value=0))
+    assert cli.main(["run", "-e", "STACK=lamp", "wiki", "ls"]) == 0
+    assert run.call_args.args[2].variables == {"STACK": "lamp"}
+
+
+@pytest.mark.parametrize(
+    ("typed", "words"),
+    [
+        ("-e =s3cret", "write NAME=VALUE"),
+        ("-e KEY=s3cret\udcff", "KEY is not UTF-8"),
+        ("-w app", "not an absolute path"),
+        ("-v .:/backup", "with `cp`"),
+        ("-p 80:80", "write ports in the compose file"),
+        ("-d", "declare a job"),
+    ],
+)
+def test_a_wrong_option_gets_its_remedy_and_no_value_is_printed(typed, words, capsys) -> None:
+    assert cli.main(["run", *typed.split(), "wiki", "ls"]) != 0
+    printed = " ".join(capsys.readouterr().err.split())
+    assert words in printed
+    assert "s3cret" not in printed
 
 
 def test_only_a_service_that_writes_alone_is_stopped() -> None:
