@@ -6,15 +6,19 @@
 #   volume_cp.sh get FOLDER
 #       prints files as a tar. NAMES has their names, with a NUL after each, in base64. If IS_FIRST_PASS is set, a file
 #       that a service changes meanwhile may be missing or torn.
+#   volume_cp.sh acls FOLDER
+#       prints the POSIX ACLs of NAMES, as getfattr does.
 #   volume_cp.sh put FOLDER USER:GROUP
 #       reads a tar from standard input. What it has below `new` replaces nothing, what it has below `changed` does,
-#       and its last file is `complete`. USER:GROUP gets the links.
+#       and its last file is `complete`. USER:GROUP gets the links. The file `acls` may have a list for setfattr.
 #   volume_cp.sh remove FOLDER
 #       deletes NAMES, as for get.
 #   volume_cp.sh checksums FOLDER
 #       prints a line for each of NAMES: its SHA-256, and sqlite or other.
 #   volume_cp.sh set_rights FOLDER USER:GROUP MODE
 #       changes the folders in NAMES, each of which begins with a slash.
+#   volume_cp.sh set_times FOLDER
+#       sets the modification time of the folders in NAMES, each of which is written as SECONDS/PATH.
 # shellcheck shell=sh
 . include/volumes.sh
 . include/changes.sh
@@ -99,6 +103,20 @@ get() {
 		die "a file changed or cannot be read; run the command again"
 }
 
+# Some builds of BusyBox have a getfattr, which knows neither this option nor those that we need.
+need_attr() {
+	getfattr --version >/dev/null 2>&1 && return
+	install_package attr >&2 || exit
+	hash -r
+}
+
+acls() {
+	enter_volume "$1"
+	need_attr
+	printf '%s' "$NAMES" | base64 -d | despite_changes without_links sh -c \
+		'xargs -0 -r getfattr -h --absolute-names -d -e hex -m "^system\.posix_acl_" || exit 1'
+}
+
 # merge UNPACKED TARGET OPTION: renames the content of one folder into the other, with this option of mv
 merge() {
 	local inner
@@ -138,6 +156,11 @@ put() {
 	cat >/dev/null
 	# BusyBox's tar leaves links to root.
 	find "$part" -type l -exec chown -h "$2" {} +
+	if [ -e "$part/acls" ]; then
+		need_attr
+		(cd "$part" && setfattr -h --restore=acls) ||
+			die "the files cannot get their ACLs on this phone; remove those with \`setfacl -R -b\`, and copy again"
+	fi
 	# After a power cut, a file could otherwise have its name and no content.
 	sync -f "$part" 2>/dev/null || sync
 	merge "$part/new" "$top" -n
@@ -187,6 +210,19 @@ set_rights() {
 			chown "$owner" . || exit 255
 			chmod "$mode" . || exit 255
 		done' sh "$2" "$3" || die "something replaced a folder of the volume during the copy; run the command again"
+}
+
+set_times() {
+	enter_volume "$1"
+	# shellcheck disable=SC2016 # the inner shell expands it
+	printf '%s' "$NAMES" | base64 -d | TZ=UTC xargs -0 -r sh -c '
+		top=$PWD
+		for name; do
+			path=$top/${name#*/}
+			cd -P "$path" || exit 255
+			[ "$PWD" = "$path" ] || exit 255
+			touch -d "@${name%%/*}" . || exit 255
+		done' sh || die "something replaced a folder of the volume during the copy; run the command again"
 }
 
 main() { "$@"; }

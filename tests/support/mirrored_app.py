@@ -126,7 +126,9 @@ def on_phone(phone, tmp_path, monkeypatch):
     monkeypatch.setattr(filler, "_USUAL_OWNER", f"{os.getuid()}:{os.getgid()}")
     with WiredPhone(phone).served(tmp_path) as wired:
         owner, copy = filler._USUAL_OWNER, Copy(volume="", phone="phone-7")
-        place = SimpleNamespace(host=wired.host, copy=copy, user=owner, is_interrupted=False)
+        place = copying.place.CopyTarget(
+            host=wired.host, copy=copy, user=owner, is_interrupted=False
+        )
         monkeypatch.setattr(copying.place, "find", lambda *_: place)
         homes = SimpleNamespace(answering={"phone-7": wired.host})
         monkeypatch.setattr(unpacking.homes, "find_deployed_homes", lambda _: homes)

@@ -19,8 +19,8 @@ def run(source: str, target: str, phone: str, at: str | None, yes: bool, stack: 
     """Copy a file or a folder into a volume, or out of it.
 
     SOURCE or TARGET is VOLUME:PATH. A folder's content goes into the folder TARGET. The command
-    asks before it replaces a file. To replace a database, it stops the volume's services, and keeps
-    the old data under a new name.
+    asks before it replaces a file, and stops the volume's services for that if one of them can
+    write to it. A replaced database is kept under a new name.
     """
     from cloudlet.operations.files.arguments import parse
 

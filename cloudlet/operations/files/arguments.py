@@ -20,6 +20,8 @@ class CopyRequest:
     local: str
     is_upload: bool
     into_folder: bool
+    is_absolute: bool = False
+    """Whether the path was written as /a, and so may be meant as a container's, unlike ./a."""
     only: frozenset[str] = frozenset()
     """Limits a download to these paths of the volume."""
 
@@ -50,4 +52,5 @@ def parse(source: str, target: str) -> CopyRequest:
         local=source if is_upload else target,
         is_upload=is_upload,
         into_folder=target.endswith("/"),
+        is_absolute=path.startswith("/"),
     )

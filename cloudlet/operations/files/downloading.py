@@ -5,15 +5,16 @@ import os
 import posixpath
 import shutil
 import stat
-from collections.abc import Iterable, Iterator, Mapping
-from contextlib import closing, suppress
-from dataclasses import dataclass, replace
+from collections.abc import Generator, Iterable, Iterator, Mapping
+from contextlib import closing, contextmanager, suppress
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.terminal import progress
 from cloudlet.terminal.progress import ByteCounter
 from components.base.batching import batches
+from components.base.relative_paths import parents
 from components.compose.folders.data_folders import KEEP_FILE
 from components.storage.files import databases, on_phone
 from components.storage.files.entries import FileEntry, Tree, shown
@@ -21,12 +22,14 @@ from components.storage.volumes import capture
 
 from . import on_computer
 from .container_paths import NoSuchPathError
+from .local_folders import LocalFolders
 from .plan import CopyPlan, compare
-from .transfer import Transfer, check_room, keeping_mode
+from .transfer import Transfer, check_room, keeping_rights
 
 # A download keeps each file as it arrives. This only limits the list of names in the phone's shell.
 _BATCH_FILES = 10_000
 _LOCAL_BLOCK = 4096
+_NO_ACL = "this disk takes no ACL, so only you have access; to keep the ACL, copy to a Linux disk"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -45,10 +48,12 @@ class _Pass:
 class Download(Transfer):
     """One run of `cp` towards the computer."""
 
+    _folders: LocalFolders = field(default_factory=LocalFolders, init=False)
+
     def run(self, source: str) -> None:
         """Copies from a volume or a folder of the phone that nothing writes."""
         only = self._first_pass(source)
-        with self._sending(only.plan, self._where) as bar:
+        with self._receiving(only) as bar:
             self._receive(only, bar)
 
     def run_in_use(self) -> None:
@@ -56,7 +61,7 @@ class Download(Transfer):
         volume = self.request.volume
         with capture.capturing(self.session, [volume], self.request.path) as running:
             first = self._first_pass(volume)
-            with self._sending(first.plan, self._where) as bar:
+            with self._receiving(first) as bar:
                 self._receive(first, bar, is_first_pass=True)
                 if not first.plan.sent:
                     return
@@ -64,6 +69,21 @@ class Download(Transfer):
                 with running.differences(volume) as differences:
                     self._remove(first, differences.types)
                     self._receive(self._second_pass(first, differences), bar)
+
+    @contextmanager
+    def _receiving(self, first: _Pass) -> Generator[ByteCounter]:
+        with self._sending(first.plan, self._where) as bar:
+            try:
+                yield bar
+            finally:
+                with on_computer.reporting_errors(self._target):
+                    for path in self._folders.finish():
+                        self.losses[str(path.relative_to(first.folder))] = _NO_ACL
+
+    def _beside(self, source: str) -> Tree:
+        """Lists the folder of the requested file, where a database has its journals."""
+        folder = posixpath.dirname(self.request.path)
+        return on_phone.listing(self.session, source, folder, 1).tree
 
     @property
     def _target(self) -> Path:
@@ -93,15 +113,18 @@ class Download(Transfer):
 
     def _second_pass(self, first: _Pass, differences: capture.Differences) -> _Pass:
         source, path = differences.folder, self.request.path
-        single = next((name for name, one in first.wanted.items() if _path_of(one) == path), None)
-        if single is None:
+        if "" in first.wanted:
             found = self._below(self._listing(source, on_phone.ALL_LEVELS).tree)
         else:
+            single = next(name for name, one in first.wanted.items() if _path_of(one) == path)
             found = self._with_journals(self._beside(source), single)
-        wanted = {name: one for name, one in found.items() if _path_of(one) in differences.changed}
+        changed = [name for name, one in found.items() if _path_of(one) in differences.changed]
+        # With the folders above each file, the plan refuses to write through a link.
+        names = {step for name in changed for step in ("", *parents(name), name)}
+        wanted = {name: found[name] for name in names & found.keys()}
         # A changed file may have its old size and time.
         present = {
-            name: replace(entry, modified=-1)
+            name: replace(entry, size=-1)
             for name, entry in self._present(first.folder, wanted).items()
         }
         second = self._planned(source, first.folder, wanted, present)
@@ -117,8 +140,8 @@ class Download(Transfer):
         apply an outdated journal, so that goes even if it was here before."""
         for name, entry in sorted(first.wanted.items(), reverse=True):
             is_copied = name in first.plan.sent or name.endswith(databases.JOURNALS)
-            if is_copied and types.get(_path_of(entry)) != stat.S_IFMT(entry.mode):
-                remove = os.rmdir if entry.is_folder else os.unlink
+            if name and is_copied and types.get(_path_of(entry)) != stat.S_IFMT(entry.mode):
+                remove = self._folders.remove if entry.is_folder else os.unlink
                 with on_computer.reporting_errors(self._target), suppress(FileNotFoundError):
                     remove(first.folder / name)
 
@@ -130,12 +153,13 @@ class Download(Transfer):
         }
 
     def _below(self, tree: Tree) -> Tree:
-        """Returns the content of the requested folder, by its paths in that folder."""
-        start = f"{self.request.path}/" if self.request.path else ""
+        """Returns the requested folder and its content, by their paths in that folder."""
+        path = self.request.path
+        start = f"{path}/" if path else ""
         return {
-            name.removeprefix(start): entry
+            "" if name == path else name.removeprefix(start): entry
             for name, entry in self._chosen(tree).items()
-            if name and name.startswith(start)
+            if name == path or name.startswith(start)
         }
 
     def _with_journals(self, beside: Tree, name: str) -> Tree:
@@ -164,20 +188,25 @@ class Download(Transfer):
         return _Pass(source=source, folder=folder, wanted=wanted, present=present, plan=plan)
 
     def _receive(self, one: _Pass, bar: ByteCounter, *, is_first_pass: bool = False) -> None:
-        folder, sent = one.folder, one.plan.sent
+        folder, sent = one.folder, self._with_rights(one)
+        self._note_lost_bits(sent)
 
         def write(path: str, entry: FileEntry, content: Iterable[bytes]) -> None:
-            old, target = one.present.get(path), posixpath.join(folder, path)
-            on_computer.write(target, keeping_mode(entry, old), content, replaces=bool(old))
+            target = posixpath.join(folder, path)
+            if not on_computer.write(target, entry, content, replaces=path in one.present):
+                self.losses[path] = _NO_ACL
 
         def read_again(path: str) -> Iterator[bytes]:
             return on_computer.read(on_computer.entry_of(folder / path))
 
         with on_computer.reporting_errors(self._target):
-            folder.mkdir(parents=True, exist_ok=True)
+            (folder.parent if "" in sent else folder).mkdir(parents=True, exist_ok=True)
+            for path in {*map(posixpath.dirname, sent)} & one.present.keys():
+                if not one.wanted[path].mode & stat.S_IWUSR:
+                    self._folders.open(folder / path)
             for path, entry in sent.items():
                 if entry.is_folder:
-                    (folder / path).mkdir(entry.permissions)
+                    self._folders.make(folder / path, entry)
             files = {path: entry for path, entry in sent.items() if entry.is_file}
             for batch in batches(files, math.inf, _BATCH_FILES):
                 arriving = on_phone.get(
@@ -189,6 +218,13 @@ class Download(Transfer):
             for path, entry in sent.items():
                 if entry.is_link:
                     write(path, entry, ())
+
+    def _with_rights(self, one: _Pass) -> Tree:
+        """Returns what the pass sends, with the modes and ACLs that it gets here."""
+        sent = on_phone.with_acls(self.session, one.source, one.plan.sent)
+        for path in one.plan.replaced:
+            sent[path] = keeping_rights(sent[path], on_computer.with_acls(one.present[path]))
+        return sent
 
 
 def _path_of(entry: FileEntry) -> str:

@@ -3,17 +3,19 @@
 The paths of single files are strings, because pathlib takes longer than copying a small file does.
 """
 
+import errno
 import hashlib
 import os
 import posixpath
 import stat
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
 from components.storage.files.databases import JOURNALS, SQLITE_HEADER
-from components.storage.files.entries import PIECE, FileEntry, shown
+from components.storage.files.entries import ACCESS_ACL, DEFAULT_ACL, PIECE, FileEntry, shown
 
 
 @contextmanager
@@ -40,9 +42,30 @@ def entry_of(path: Path | str) -> FileEntry:
         origin=str(path),
         mode=metadata.st_mode,
         size=metadata.st_size if stat.S_ISREG(metadata.st_mode) else 0,
-        modified=max(0, int(metadata.st_mtime)),
+        modified=metadata.st_mtime_ns // 10**9,
         link=os.readlink(path) if stat.S_ISLNK(metadata.st_mode) else "",
     )
+
+
+def with_acls(entry: FileEntry) -> FileEntry:
+    """Adds the POSIX ACLs of a listed file or folder. Only Linux has them."""
+    if not entry.origin or entry.is_link or not hasattr(os, "getxattr"):
+        return entry
+    acls: dict[str, bytes] = {}
+    with reporting_errors(entry.origin):
+        for name in (ACCESS_ACL, DEFAULT_ACL) if entry.is_folder else (ACCESS_ACL,):
+            with _unless_no_acl():
+                acls[name] = os.getxattr(entry.origin, name, follow_symlinks=False)
+    return replace(entry, acls=acls) if acls else entry
+
+
+@contextmanager
+def _unless_no_acl() -> Generator[None]:
+    try:
+        yield
+    except OSError as error:
+        if error.errno not in (errno.ENODATA, errno.ENOTSUP):
+            raise
 
 
 def walk(folder: Path) -> dict[str, FileEntry]:
@@ -92,8 +115,9 @@ def read(entry: FileEntry) -> Iterator[bytes]:
             raise OperationError(f"{shown(entry.origin)} changed during the copy")
 
 
-def write(path: str, entry: FileEntry, pieces: Iterable[bytes], *, replaces: bool) -> None:
-    """Writes a file or symlink under a temporary name, and renames it when it is complete."""
+def write(path: str, entry: FileEntry, pieces: Iterable[bytes], *, replaces: bool) -> bool:
+    """Writes a file or symlink under a temporary name, and renames it when it is complete. Returns
+    like :func:`set_metadata`."""
     folder, name = posixpath.split(path)
     # The name is the same in each run, so that the next run removes a killed run's leftover.
     part = posixpath.join(folder, f".cloudlet-{hashlib.sha256(os.fsencode(name)).hexdigest()[:16]}")
@@ -103,6 +127,11 @@ def write(path: str, entry: FileEntry, pieces: Iterable[bytes], *, replaces: boo
         except FileExistsError:
             os.unlink(part)
             _create(part, entry, pieces)
+        if replaces and entry.is_file and hasattr(os, "removexattr"):
+            # The folder's default ACL must not give anybody access that the old file denied.
+            with _unless_no_acl():
+                os.removexattr(part, ACCESS_ACL)
+        has_rights = entry.is_link or set_metadata(part, entry)
         if not replaces and os.path.lexists(path):
             raise OperationError(
                 f"{shown(path)} has appeared during the copy, or your disk takes two names "
@@ -113,6 +142,22 @@ def write(path: str, entry: FileEntry, pieces: Iterable[bytes], *, replaces: boo
         with suppress(FileNotFoundError):
             os.unlink(part)
         raise
+    return has_rights
+
+
+def set_metadata(path: Path | str, entry: FileEntry) -> bool:
+    """Sets the ACLs, mode and time of a new file or folder. Returns False if the disk takes no ACL.
+    Only the owner then gets access, because the mode's group bits are the ACL's widest rights."""
+    try:
+        for name, value in entry.acls.items():
+            os.setxattr(path, name, value)
+    except AttributeError, OSError:
+        has_acls, mode = False, entry.copied_mode & stat.S_IRWXU
+    else:
+        has_acls, mode = True, entry.copied_mode
+    os.chmod(path, mode)
+    os.utime(path, (entry.modified, entry.modified))
+    return has_acls
 
 
 def _create(path: str, entry: FileEntry, pieces: Iterable[bytes]) -> None:
@@ -128,5 +173,3 @@ def _create(path: str, entry: FileEntry, pieces: Iterable[bytes]) -> None:
                 written += os.write(descriptor, piece[written:])
     finally:
         os.close(descriptor)
-    os.chmod(path, entry.permissions)
-    os.utime(path, (entry.modified, entry.modified))

@@ -1,7 +1,7 @@
-"""Finds the phone on which `cp` accesses a volume, and the user ID of the volume's services."""
+"""Finds the phone on which `cp` accesses a volume, and the services that mount it."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
@@ -10,12 +10,16 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.volumes import conflicts, homes
 from cloudlet.operations.volumes.delete import named_copies
 from components.compose.folders.data_folders import is_release
+from components.compose.folders.filler import FILLED
 from components.placement.groups import VolumeGroup
 from components.project.hints import hint, option_hint
 from components.remote.ssh import Host
 from components.remote.swarm_api import NoManagerError
 from components.remote.swarm_objects import ServiceSpec
+from components.services import jobs
 from components.services.holds import Hold
+from components.services.sending import wants_tasks
+from components.services.specs.disk_marks import mounts_of
 from components.storage.files.entries import ROOT_USER
 from components.storage.volumes import advice, choosing, in_swarm, inventory
 from components.storage.volumes.decision import DataState, decide
@@ -30,12 +34,29 @@ _NUMERIC_USER = re.compile(r"([1-9][0-9]*)(?::([0-9]+))?")
 class CopyTarget:
     """The phone and volume that `cp` accesses. ``user`` is the ``uid:gid`` of the services that
     mount the volume, or ``None`` if no manager answers. ``is_interrupted`` is set if an earlier
-    command has left them stopped."""
+    command has left them stopped. Only an upload has ``services``."""
 
     host: Host
     copy: Copy
     user: str | None
     is_interrupted: bool
+    services: Sequence[ServiceSpec] = ()
+
+    @property
+    def has_writer(self) -> bool:
+        """Whether something may write to the volume. An unknown user counts as a writer."""
+        writers = [spec for spec in self.services if _writes(spec, self.copy.volume)]
+        readers = {spec["Name"] for spec in self.services if spec not in writers}
+        # A service that crashes, or a scheduled job, may start at any moment.
+        may_start = any(wants_tasks(spec) or jobs.schedule_of(spec) for spec in writers)
+        return may_start or bool(self.copy.users - readers)
+
+
+def _writes(spec: ServiceSpec, volume: str) -> bool:
+    check = spec["TaskTemplate"]["ContainerSpec"].get("Healthcheck", {}).get("Test") or ()
+    return FILLED not in check and any(
+        mount.get("Source") == volume and not mount.get("ReadOnly") for mount in mounts_of(spec)
+    )
 
 
 def find(lab: DeployedLab, request: CopyRequest, phone: str) -> CopyTarget:
@@ -54,6 +75,7 @@ def find(lab: DeployedLab, request: CopyRequest, phone: str) -> CopyTarget:
         copy=copy,
         user=None if specs is None else _service_user(specs),
         is_interrupted=any(Hold.MOVE in spec["Labels"] for spec in specs or ()),
+        services=specs or (),
     )
 
 

@@ -23,6 +23,15 @@ class CopyPlan:
     def size(self) -> int:
         return sum(entry.size for entry in self.sent.values())
 
+    @property
+    def outward_links(self) -> list[str]:
+        """A line for each link that is sent, and may point to something that is not."""
+        return [
+            f"{shown(path)} -> {shown(entry.link)}"
+            for path, entry in self.sent.items()
+            if entry.is_link and _leads_out(path, entry.link)
+        ]
+
     def disk_needed(self, block: int) -> int:
         """Returns the free bytes that the target disk needs. Overwritten files are not subtracted,
         because each stays until its replacement is complete."""
@@ -37,9 +46,7 @@ def compare(wanted: Tree, present: Tree) -> CopyPlan:
     equal = 0
     for path, entry in sorted(wanted.items()):
         old = present.get(path)
-        if entry.is_link and leads_out(path, entry.link):
-            left_out.append(f"{shown(path)}: its link to {shown(entry.link)} may lead outside")
-        elif not (entry.is_file or entry.is_folder or entry.is_link):
+        if not (entry.is_file or entry.is_folder or entry.is_link):
             left_out.append(f"{shown(path)}: it is a socket, a pipe or a device")
         elif old and old.is_folder != entry.is_folder:
             clashes.append(shown(path))
@@ -63,7 +70,7 @@ def _is_equal(entry: FileEntry, old: FileEntry) -> bool:
     return entry.link == old.link
 
 
-def leads_out(path: str, link: str) -> bool:
+def _leads_out(path: str, link: str) -> bool:
     """Returns whether the symlink at ``path`` may point outside the copied folder. A `..` after a
     name in its target ``link`` counts as outside, because that name may be a symlink, too."""
     parts = [part for part in link.split("/") if part not in ("", ".")]

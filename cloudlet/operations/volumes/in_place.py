@@ -8,6 +8,7 @@ from cloudlet.operations.labs import DeployedLab
 from components.base.errors import CloudletError
 from components.project.hints import hint
 from components.project.program_terms import lab_source
+from components.remote.ssh import Host
 from components.services.readiness.waiting import ServiceFailedError, wait_restarted
 from components.state import state_edits
 from components.storage.downgrades import image_records
@@ -75,6 +76,48 @@ def replace_contents(
             raise OperationError(f"{error}\n{services.next_steps()}") from None
         except KeyboardInterrupt:
             echo(services.next_steps())
+            raise
+
+
+def change_files(
+    lab: DeployedLab,
+    volume: str,
+    host: Host,
+    echo: Callable[[str], None],
+    change: Callable[[], None],
+) -> None:
+    """Calls ``change`` while the volume's services are stopped. It needs no second copy of the
+    volume, so if it fails, the services stay stopped: their files may not fit together.
+
+    Raises:
+        OperationError, PhoneError: a step has failed, or a service does not start.
+    """
+    holders = {volume: [host.name]}
+    with homes.locked(lab, echo):
+        open_updates.end(lab, holders, echo)
+        lab_homes = homes.find_deployed_homes(lab)
+        _refuse_former_homes(lab_homes, holders)
+        on_phones.refuse_unmanaged(lab_homes.hosts, holders)
+        downtime.refuse_unnamed_data(lab_homes, holders, lab.configured.all_stacks)
+        services = _VolumeServices(
+            lab=lab, lab_homes=lab_homes, holders=holders, generations={}, echo=echo
+        )
+        next_steps = (
+            f"The services of {volume} may be stopped, and only some of its files replaced. Run "
+            "the same command again to finish"
+        )
+        try:
+            services.stop()
+            change()
+            services.start()
+        except ServiceFailedError as error:
+            raise OperationError(
+                f"{error}\nThe service does not start with the new files in {volume}"
+            ) from None
+        except CloudletError as error:
+            raise OperationError(f"{error}\n{next_steps}") from None
+        except KeyboardInterrupt:
+            echo(next_steps)
             raise
 
 

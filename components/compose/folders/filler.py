@@ -23,6 +23,8 @@ from components.compose.yaml_text import Value
 from .data_folders import FILES_LABEL, KEEP_FILE
 
 _IMAGE = "busybox:1"
+# A filler has done its work, and only sleeps, when it has this file.
+FILLED = "/filled"
 _RUN = 'trap exit TERM; sh -c "$0" fill "$@" || exit; : >/filled; sleep 3650d & wait'
 # A shell line that gives an empty volume its owner and mode, unless a service has already changed
 # the owner. It writes no file, because a database wants an empty folder.
@@ -96,7 +98,7 @@ def _add_service(
     draft: Draft, volume: str, script: Sequence[str], users: Sequence[Keys], place: YamlNode
 ) -> None:
     keys: dict[str, Value] = {"command": ["sh", "-c", _RUN, *script]}
-    add_service(draft, volume, keys, users, place, volume=volume, sign="/filled")
+    add_service(draft, volume, keys, users, place, volume=volume, sign=FILLED)
 
 
 def add_service(

@@ -2,17 +2,19 @@
 
 import stat
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 PIECE = 128 * 1024
 ROOT_USER = "0:0"
+ACCESS_ACL, DEFAULT_ACL = "system.posix_acl_access", "system.posix_acl_default"
 _MOST_LISTED = 10
 _MOST_NAMED = 3
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class FileEntry:
-    """A file, folder or symlink. ``origin`` is its source path; ``mode`` includes its type."""
+    """A file, folder or symlink. ``origin`` is its source path; ``mode`` includes its type.
+    ``acls`` has the extended attributes of its POSIX ACLs, which a listing leaves out."""
 
     origin: str = ""
     mode: int = stat.S_IFDIR | 0o755
@@ -20,6 +22,7 @@ class FileEntry:
     modified: int = 0
     owner: str = ROOT_USER
     link: str = ""
+    acls: Mapping[str, bytes] = field(default=frozendict(), compare=False)
 
     @property
     def is_folder(self) -> bool:
@@ -34,8 +37,14 @@ class FileEntry:
         return stat.S_ISLNK(self.mode)
 
     @property
+    def copied_mode(self) -> int:
+        """The mode without a file's setuid and setgid, which would grant the rights of the copy's
+        owner."""
+        return self.mode & (0o7777 if self.is_folder else 0o1777)
+
+    @property
     def permissions(self) -> int:
-        """The mode without setuid and setgid, which would grant the rights of the copy's owner."""
+        """The mode in a mirror, which has no special bits, and no folder closed to its owner."""
         return self.mode & 0o777 | (0o700 if self.is_folder else 0)
 
 

@@ -3,14 +3,15 @@
 import base64
 import io
 import os
+import re
 import stat
 import tarfile
 import time
-from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
 from functools import partial
-from itertools import chain
+from itertools import batched, chain
 
 from components.base.chunk_reader import ChunkReader
 from components.base.relative_paths import parents
@@ -25,6 +26,10 @@ SCRIPT = "volume_cp.sh"
 ALL_LEVELS = 4096
 # The folders of the tar that `put` reads.
 NEW, CHANGED = "new", "changed"
+# Limits the list of names in the phone's shell.
+_MOST_NAMES = 10_000
+# How getfattr and setfattr write a byte of a name.
+_ESCAPE = re.compile(rb"\\([0-7]{3}|\\)")
 # A tar member: its name below one of these folders, its metadata, and its content.
 Member = tuple[str, FileEntry, Iterable[bytes]]
 
@@ -73,6 +78,25 @@ def listing(session: Session, volume: str, path: str, levels: int = ALL_LEVELS) 
     return VolumeListing(folder=folder, free=blocks * block, block=block, tree=tree)
 
 
+def with_acls(session: Session, folder: str, entries: Tree) -> dict[str, FileEntry]:
+    """Adds the POSIX ACLs to entries of the listing of ``folder``."""
+    line, acls = shell.command("acls", folder, root=True), dict[str, dict[str, bytes]]()
+    origins = (entry.origin for entry in entries.values() if not entry.is_link)
+    for batch in batched(origins, _MOST_NAMES, strict=False):
+        printed = b"".join(streams.receive(session, line, script_for(batch)))
+        for record in filter(None, printed.split(b"\n\n")):
+            name, *rows = record.removeprefix(b"# file: ").split(b"\n")
+            name = _ESCAPE.sub(
+                lambda code: code[1] if code[1] == b"\\" else bytes([int(code[1], 8)]), name
+            )
+            pairs = (row.decode().split("=0x") for row in rows)
+            acls[os.fsdecode(name)] = {key: bytes.fromhex(value) for key, value in pairs}
+    return {
+        path: replace(entry, acls=acls[entry.origin]) if entry.origin in acls else entry
+        for path, entry in entries.items()
+    }
+
+
 def members(
     batch: Iterable[str],
     present: Tree,
@@ -102,14 +126,29 @@ def put(
     line = shell.command_for_data(script, "put", folder, link_owner)
     with ExitStack() as batch_before:
 
-        def complete() -> Iterator[Member]:
+        def completed(batch: Iterable[Member]) -> Iterator[Member]:
+            acls = bytearray()
+            for member in batch:
+                acls += _acl_record(*member[:2])
+                yield member
+            if acls:
+                yield "acls", FileEntry(mode=stat.S_IFREG | 0o600, size=len(acls)), [bytes(acls)]
             # Two batches may bring the same new folder, so one must enter the volume first.
             batch_before.close()
             yield "complete", FileEntry(mode=stat.S_IFREG), ()
 
         for batch in batches:
-            pieces = chain([script.encode()], tar_pieces(for_tar(chain(batch, complete()))))
+            pieces = chain([script.encode()], tar_pieces(for_tar(completed(batch))))
             batch_before.enter_context(streams.sent(session, line, pieces))
+
+
+def _acl_record(name: str, entry: FileEntry) -> bytes:
+    """Returns the entry's lines for `setfattr --restore`."""
+    if not entry.acls:
+        return b""
+    escaped = "".join(f"\\{byte:03o}" for byte in os.fsencode(name))
+    rows = "".join(f"{key}=0x{value.hex()}\n" for key, value in entry.acls.items())
+    return f"# file: {escaped}\n{rows}\n".encode()
 
 
 def remove(session: Session, folder: str, paths: Iterable[str]) -> None:
@@ -132,6 +171,13 @@ def set_rights(session: Session, folder: str, paths: Iterable[str], owner: str, 
     b"".join(streams.receive(session, line, script_for(f"/{path}" for path in paths)))
 
 
+def set_times(session: Session, folder: str, times: Mapping[str, int]) -> None:
+    """Sets the modification times of these folders below ``folder``."""
+    line = shell.command("set_times", folder, root=True)
+    names = (f"{modified}/{path}" for path, modified in times.items())
+    b"".join(streams.receive(session, line, script_for(names)))
+
+
 def script_for(names: Iterable[str], script: str = SCRIPT) -> str:
     """Returns the text of a script with ``names`` in its setting NAMES."""
     encoded = base64.b64encode(b"".join(os.fsencode(name) + b"\0" for name in names))
@@ -143,7 +189,7 @@ def for_tar(files: Iterable[Member]) -> Iterator[TarMember]:
     for name, entry, pieces in files:
         header = tarfile.TarInfo(name)
         header.type, header.linkname = TYPES[stat.S_IFMT(entry.mode)], entry.link
-        header.size, header.mtime, header.mode = entry.size, entry.modified, entry.permissions
+        header.size, header.mtime, header.mode = entry.size, entry.modified, entry.copied_mode
         header.uid, header.gid = map(int, entry.owner.split(":"))
         yield header, pieces
 
@@ -183,7 +229,7 @@ def get(
                         continue
                     else:
                         raise PhoneError(changed)
-                    yield path, replace(files[path], modified=max(0, int(member.mtime))), content
+                    yield path, replace(files[path], modified=int(member.mtime)), content
                     arrived[member.name] = path
         except tarfile.TarError:
             raise PhoneError(changed) from None
@@ -192,9 +238,7 @@ def get(
 
 
 def unwrap_time(printed: int) -> int:
-    """Returns the modification time that ``stat`` printed, or 0 for a time before 1970. Corrects
-    times after January 2038, which BusyBox on a 32-bit phone prints as negative numbers."""
-    if printed >= 0:
-        return printed
+    """Returns the modification time that ``stat`` printed. Corrects times after January 2038, which
+    BusyBox on a 32-bit phone prints as negative numbers."""
     unwrapped = printed + 2**32
-    return unwrapped if 2**31 <= unwrapped <= time.time() else 0
+    return unwrapped if printed < 0 and 2**31 <= unwrapped <= time.time() else printed

@@ -320,7 +320,7 @@ def _parse_facts(folder: DataFolder, line: str) -> VolumeFacts:
         listed=listed.strip("-"),
         is_kept=kept == "yes",
         restore=restore.strip("-"),
-        imported=unwrap_time(int(imported)),
+        imported=max(0, unwrap_time(int(imported))),
         is_untouched=untouched == "yes",
     )
     if not folder.has_files or role_of(folder, facts) is not FolderRole.IMPORT:

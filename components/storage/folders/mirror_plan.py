@@ -298,8 +298,9 @@ class _Planner:
 
 def entry_of(file: MirroredFile, modified: int = 0) -> FileEntry:
     """Returns the metadata with which a file is transferred."""
+    kind = _TYPES[file.kind]
     return FileEntry(
-        mode=_TYPES[file.kind] | file.mode,
+        mode=kind | FileEntry(mode=kind | file.mode).permissions,
         size=file.content.size,
         modified=modified,
         owner=file.owner,

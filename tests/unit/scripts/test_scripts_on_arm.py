@@ -92,7 +92,7 @@ def test_cp_lists_the_size_and_the_time_of_a_file(phone, monkeypatch):
     _, size, printed, _ = listed.partition("./film//")[0].splitlines()[-1].split()
     # Until 2038, the same number is a time in 1903.
     monkeypatch.setattr(time, "time", lambda: IN_2037)
-    assert unwrap_time(int(printed)) == 0
+    assert unwrap_time(int(printed)) == IN_2040 - 2**32
     monkeypatch.setattr(time, "time", lambda: IN_2040)
     assert (int(size), unwrap_time(int(printed))) == (SIZE, IN_2040)
 

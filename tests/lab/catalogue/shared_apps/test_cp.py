@@ -96,8 +96,7 @@ class TestCp:
     ):
         here = awkward(tmp_path / "here")
         (here / "outside").symlink_to("/etc")
-        assert "- outside: its link to /etc" in cp(lab, here, f"{music}:/").ok().output
-        (here / "outside").unlink()
+        assert "- outside -> /etc" in cp(lab, here, f"{music}:/").ok().output
         owners = lab.on(PHONE, f"find {on_disk(music)} -mindepth 1 -exec stat -c %u:%g {{}} +")
         assert set(owners.split()) == {USER}
         # Only its owner may read this file.

@@ -6,10 +6,12 @@ from cloudlet.cli import root
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.files.arguments import parse
 from cloudlet.operations.files.copying import copy_files
-from cloudlet.operations.files.place import choose
+from cloudlet.operations.files.place import CopyTarget, choose
 from cloudlet.operations.files.plan import owner_for
+from components.compose.folders.filler import FILLED
 from components.project.hints import copy_hint
 from components.storage.files.entries import FileEntry, listed, shown
+from tests.support.swarm_answers import service
 from tests.support.volume_scans import GROUP, IN_USE, VOLUME, live, plain, scan, set_aside, snapshot
 
 PAIR = {"records": {"a": "5 a b", "b": "5 a b"}, "agreed": "5 a b"}
@@ -131,3 +133,26 @@ def test_a_list_of_names_is_short_and_cannot_control_the_terminal():
     text = listed(map(shown, ["\x1b[2J", *"abcdefghijk"]))
     assert "\x1b" not in text
     assert text.endswith("- i\n- and 2 more")
+
+
+@pytest.mark.parametrize(
+    ("replicas", "read_only", "check", "users", "has_writer"),
+    [
+        (1, False, "", {"s_web"}, True),
+        (1, False, "", set(), True),
+        (0, False, "", set(), False),
+        (1, True, "", {"s_web"}, False),
+        (1, True, "", {"s_web", "by-hand"}, True),
+        (1, False, FILLED, {"s_web"}, False),
+    ],
+    ids=["runs", "crashes", "is stopped", "only reads", "is not alone", "is a filler"],
+)
+def test_only_what_may_write_to_a_volume_must_stop(replicas, read_only, check, users, has_writer):
+    spec = service("s_web", replicas)["Spec"]
+    spec["TaskTemplate"]["ContainerSpec"] |= {
+        "Mounts": [{"Type": "volume", "Source": VOLUME, "Target": "/a", "ReadOnly": read_only}],
+        "Healthcheck": {"Test": ["CMD", "test", "-e", check]},
+    }
+    copy = plain("a", users=frozenset(users))
+    target = CopyTarget(host=None, copy=copy, user="0:0", is_interrupted=False, services=[spec])
+    assert target.has_writer is has_writer

@@ -7,11 +7,12 @@ from unittest.mock import Mock
 import pytest
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.files import copying, place
+from cloudlet.operations.files import container_paths, copying, place
 from cloudlet.operations.files.arguments import parse
 from cloudlet.operations.services import running
 from cloudlet.operations.volumes.delete import NoSuchVolumeError
 from components.storage.files import on_phone
+from components.storage.files.entries import FileEntry
 from tests.support.operations_samples import lab
 from tests.support.swarm_answers import service, swarm
 
@@ -76,3 +77,26 @@ def test_a_path_of_the_container_gets_its_place_in_the_volume(advice, tmp_path, 
 def test_a_target_that_is_written_as_a_folder_stays_one(advice, tmp_path, target, meant):
     (photo := tmp_path / "photo.jpg").touch()
     assert advice(str(photo), target) == meant
+
+
+def check(target, *present, **mount):
+    spec = service("notes_web")["Spec"]
+    own = {"Type": "volume", "Source": "notes_data", "Target": "/data"}
+    spec["TaskTemplate"]["ContainerSpec"]["Mounts"] = [own | mount]
+    tree = dict.fromkeys(("", *present), FileEntry())
+    return container_paths.check_upload(parse("photo.jpg", target), [spec], tree)
+
+
+@pytest.mark.parametrize(("path", "meant"), [("/data/", "/"), ("/data", "/"), ("/data/a/", "/a/")])
+def test_an_upload_to_the_mount_point_gets_both_meanings_and_each_works(path, meant):
+    with pytest.raises(OperationError) as refusal:
+        check(f"notes_data:{path}")
+    advised = [line.rpartition("write ")[2] for line in str(refusal.value).splitlines()]
+    assert advised == [f"notes_data:{meant}", f"notes_data:.{path}"]
+    assert [check(target) for target in advised] == ["", ""]
+
+
+def test_an_upload_goes_into_a_folder_that_really_has_the_mount_points_name():
+    assert "the volume's own folder /data" in check("notes_data:/data/", "data")
+    assert not check("notes_data:/data/", VolumeOptions={"Subpath": "data"})
+    assert not check("notes_data:/database/")

@@ -4,6 +4,7 @@ import dataclasses
 import hashlib
 import math
 import os
+import struct
 import tracemalloc
 from types import SimpleNamespace
 from unittest.mock import Mock
@@ -11,16 +12,18 @@ from unittest.mock import Mock
 import pytest
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.files import copying, downloading, place, unpacking
+from cloudlet.operations.files import copying, downloading, place, unpacking, uploading
 from cloudlet.operations.files.arguments import parse
 from cloudlet.operations.volumes import homes, listing, set_aside_files
 from components.remote.ssh import PhoneError, connect
 from components.remote.swarm_api import NoManagerError
 from components.storage.files import on_phone
+from components.storage.files.entries import ACCESS_ACL, DEFAULT_ACL
 from components.storage.volumes import replacing
 from components.storage.volumes.scan_model import Copy, VolumeScan
 from tests.support import ssh_server
 from tests.support.file_trees import awkward, facts, write
+from tests.support.needed_programs import needed
 from tests.support.sqlite_files import count_rows, write_database
 from tests.support.volume_phone import DOCKER, with_volumes
 from tests.support.wired_phone import WiredPhone
@@ -35,17 +38,27 @@ class Wire(WiredPhone):
         copy = Copy(volume="music", phone="phone-7", users=frozenset(users))
         request = parse(str(source), str(target))
         with connect(self.host, ssh_server.PASSWORD) as session:
-            copying.FileCopy(
-                session=session,
-                request=request,
-                copy=copy,
-                user=user,
-                echo=said.append,
-                yes=yes,
-                is_interrupted=self.is_stopped,
-                replace_volume=self._replace,
-            ).run()
+            sides = {"session": session, "request": request, "echo": said.append, "yes": yes}
+            if request.is_upload:
+                uploading.Upload(
+                    **sides,
+                    target=place.CopyTarget(
+                        host=self.host, copy=copy, user=user, is_interrupted=self.is_stopped
+                    ),
+                    while_stopped=self._while_stopped,
+                    replace_volume=self._replace,
+                ).run()
+            elif users:
+                downloading.Download(**sides).run_in_use()
+            else:
+                downloading.Download(**sides).run("music")
         return "\n".join(said)
+
+    def _while_stopped(self, change):
+        self.is_stopped = True
+        self.on_stop()
+        change()
+        self.is_stopped = False
 
     def _replace(self, size, stage):
         def stop():
@@ -119,9 +132,9 @@ def test_hard_links_come_out_as_whole_files(wire, back):
 
 def test_many_files_need_few_commands(wire, here, back):
     write(here, {f"{number % 7}/{number}": b"x" for number in range(300)})
-    for sides in ((here, "music:/"), ("music:/", back)):
+    for sides, commands in (((here, "music:/"), 2), (("music:/", back), 3)):
         wire.cp(*sides)
-        assert len(wire.commands) == 2
+        assert len(wire.commands) == commands
     assert facts(back) == facts(here)
 
 
@@ -147,17 +160,136 @@ def way(request, wire, here):
     return wire.volume, here, ("music:/", here)
 
 
-def test_links_that_point_out_are_left_out_and_named(wire, way, back):
+def test_links_that_point_out_arrive_as_they_are_and_are_not_followed(wire, way, back):
     source, target, sides = way
     write(back, {"private": b"mine"})
+    before = facts(back), back.stat().st_mode, back.stat().st_mtime
     write(source, {"a/song": b"la"})
     outward = {"absolute": back, "a/up": "../../back", "through": "a/top/.."}
     for name, link in {**outward, "a/top": ".."}.items():
         (source / name).symlink_to(link)
+    expected = facts(source)
     os.mkfifo(source / "pipe")
     said = wire.cp(*sides)
-    assert sorted(facts(target)) == ["a", "a/song", "a/top"]
-    assert all(f"- {name}: " in said for name in (*outward, "pipe"))
+    assert facts(target) == expected
+    assert all(f"- {name} -> " in said for name in outward)
+    assert "- pipe: " in said
+    # The link of the first copy must not lead a second one out.
+    (source / "absolute").unlink()
+    write(source, {"absolute/private": b"theirs"})
+    with pytest.raises(OperationError, match="Nothing was copied"):
+        wire.cp(*sides, yes=True)
+    assert (facts(back), back.stat().st_mode, back.stat().st_mtime) == before
+
+
+IN_1965 = -150_000_000
+# The owner and the user 1001 may read and write. The group may not, although the mode says 660.
+ACL = struct.pack("<I", 2) + b"".join(
+    struct.pack("<HHi", *row)
+    for row in ((1, 6, -1), (2, 6, 1001), (4, 0, -1), (16, 6, -1), (32, 0, -1))
+)
+
+
+def rights(folder):
+    def of(path):
+        acls = {name: os.getxattr(path, name) for name in os.listxattr(path) if "acl" in name}
+        return path.stat().st_mode, int(path.stat().st_mtime), acls
+
+    return {str(path.relative_to(folder)): of(path) for path in folder.rglob("*")}
+
+
+@pytest.fixture
+def attr(wire):
+    for name in ("getfattr", "setfattr"):
+        wire.phone.program(name, f'exec {needed(name)} "$@"')
+
+
+@pytest.mark.parametrize("batch", [2, 100])
+def test_modes_times_and_acls_arrive(wire, way, attr, monkeypatch, batch):
+    source, target, sides = way
+    monkeypatch.setattr(uploading, "BATCH_FILES", batch)
+    odd = os.fsdecode(b"shared/two\nlines \\012 \xff")
+    write(source, dict.fromkeys(["tmp/a", "tmp/b", "tmp/c", "shared/plain", odd], b"la"))
+    os.setxattr(source / odd, ACCESS_ACL, ACL)
+    os.setxattr(source / "shared", DEFAULT_ACL, ACL)
+    (source / "tmp").chmod(0o1777)
+    (source / "shared").chmod(0o2770)
+    for name in ("tmp", "tmp/a", "shared"):
+        os.utime(source / name, (IN_1965, IN_1965))
+    wire.cp(*sides)
+    assert rights(target) == rights(source)
+    assert "copied 0 files" in wire.cp(*sides)
+
+
+def test_a_read_only_folder_arrives_as_one_and_gets_later_files(wire, back):
+    for name in ("first", "later"):
+        write(wire.volume, {f"top/closed/{name}": b"la"})
+        (wire.volume / "top/closed").chmod(0o555)
+        (wire.volume / "top").chmod(0o700)
+        wire.cp("music:/top", back)
+        assert facts(back) == facts(wire.volume / "top")
+        assert back.stat().st_mode & 0o777 == 0o700
+        (wire.volume / "top/closed").chmod(0o755)
+
+
+def test_an_overwritten_file_keeps_its_acl_and_gains_none(wire, way, attr):
+    source, target, sides = way
+    write(source, {"shared": b"newer", "own": b"newer"})
+    write(target, {"shared": b"old", "own": b"old"})
+    os.setxattr(target / "shared", ACCESS_ACL, ACL)
+    os.setxattr(source / "own", ACCESS_ACL, ACL)
+    os.setxattr(target, DEFAULT_ACL, ACL)
+    before = {name: (mode, acls) for name, (mode, _, acls) in rights(target).items()}
+    wire.cp(*sides, yes=True)
+    assert {name: (mode, acls) for name, (mode, _, acls) in rights(target).items()} == before
+    assert (target / "shared").read_bytes() == b"newer"
+
+
+def test_a_disk_without_acls_opens_no_file_to_the_group_and_fails_the_copy(
+    wire, way, attr, monkeypatch
+):
+    source, target, sides = way
+    write(source, {"shared": b"la"})
+    os.setxattr(source / "shared", ACCESS_ACL, ACL)
+    wire.phone.program("setfattr", "exit 1")
+    monkeypatch.setattr(os, "setxattr", Mock(side_effect=OSError(95, "not supported")))
+    with pytest.raises(OperationError, match="ACL"):
+        wire.cp(*sides)
+    assert not any(file.stat().st_mode & 0o077 for file in target.iterdir())
+
+
+def test_a_setuid_program_arrives_without_that_bit_and_fails_the_copy_once(wire, way):
+    source, target, sides = way
+    write(source, {"program": b"la"})
+    (source / "program").chmod(0o4755)
+    with pytest.raises(OperationError, match=r"- program: .* 4755"):
+        wire.cp(*sides)
+    assert (target / "program").stat().st_mode & 0o7777 == 0o755
+    assert "copied 0 files" in wire.cp(*sides)
+
+
+def test_writers_stop_for_replaced_files_and_not_for_new_ones(wire, here):
+    def stop():
+        seen.append({it.name: it.read_bytes() for it in wire.volume.iterdir()})
+        write(wire.volume, {"LOG": b"written at the stop"})
+
+    seen, wire.on_stop = [], stop
+    write(here, {"CURRENT": b"1", "LOG": b"1"})
+    wire.cp(here, "music:/", users=["app_db"])
+    write(here, {"CURRENT": b"22", "photo": b"new"})
+    with pytest.raises(OperationError, match="to answer yes"):
+        wire.cp(here, "music:/", users=["app_db"])
+    assert "copied 3 files" in wire.cp(here, "music:/", users=["app_db"], yes=True)
+    assert seen == [{"CURRENT": b"1", "LOG": b"1", "photo": b"new"}]
+    assert (facts(wire.volume), wire.is_stopped) == (facts(here), False)
+
+
+def test_the_same_command_starts_the_services_that_an_interruption_left_stopped(wire, here):
+    write(here, {"CURRENT": b"1"})
+    wire.cp(here, "music:/")
+    wire.is_stopped = True
+    wire.cp(here, "music:/")
+    assert not wire.is_stopped
 
 
 def test_no_file_is_written_through_a_link_of_the_target(wire, way, back):
@@ -247,7 +379,7 @@ def test_a_file_that_differs_is_replaced_only_after_a_yes_and_keeps_its_mode(wir
 
 def test_a_cut_leaves_no_half_file_and_the_next_run_sends_the_rest(wire, way, monkeypatch):
     source, target, sides = way
-    monkeypatch.setattr(copying, "BATCH_BYTES", 1_000_000)
+    monkeypatch.setattr(uploading, "BATCH_BYTES", 1_000_000)
     write(source, {f"{number}": os.urandom(500_000) for number in range(6)})
     wire.limit = 2_300_000
     with pytest.raises(OperationError, match="The same command copies what is still missing"):
@@ -331,7 +463,12 @@ def test_a_single_database_in_use_arrives_without_a_journal_that_has_gone(wire, 
 
 def test_no_service_is_paused_while_the_files_cross_the_wifi(wire, back, paused, monkeypatch):
     seen = []
-    monkeypatch.setattr(copying.on_computer, "write", lambda *_, **__: seen.append(paused.exists()))
+
+    def write_file(*_, **__):
+        seen.append(paused.exists())
+        return True
+
+    monkeypatch.setattr(copying.on_computer, "write", write_file)
     wire.cp("music:/", back, users=["app_db"])
     assert seen == [False] * 3
 
@@ -445,6 +582,45 @@ def test_the_folder_of_a_database_server_is_replaced_as_a_whole(wire, here, data
     assert count_rows(database) == 2
 
 
+LOG_OF_REDIS_7 = {
+    "appendonlydir/appendonly.aof.manifest": b"old",
+    "appendonlydir/appendonly.aof.1.incr.aof": b"old",
+}
+
+
+@pytest.mark.parametrize(
+    ("source", "target"), [("", ""), ("dump.rdb", ""), ("dump.rdb", "dump.rdb")]
+)
+@pytest.mark.parametrize(
+    ("old", "loaded"),
+    [
+        ({}, ["dump.rdb"]),
+        (LOG_OF_REDIS_7, ["dump.rdb", "appendonly.aof"]),
+        ({"dump.rdb": b"old", "appendonly.aof": b"old"}, ["dump.rdb", "appendonly.aof"]),
+    ],
+    ids=["has not saved", "has a log", "has a log of Redis 6"],
+)
+def test_redis_finds_only_the_copied_snapshot(wire, here, monkeypatch, old, loaded, source, target):
+    with_volumes(wire.phone, monkeypatch)
+    write(wire.volume, old)
+    write(here, {"dump.rdb": b"three keys"})
+    wire.on_stop = lambda: write(wire.volume, {"dump.rdb": b"saved at the stop"})
+    wire.cp(here / source, f"music:/{target}", users=["app_cache"], yes=True)
+    found = {it.name: it.is_file() and it.read_bytes() for it in wire.volume.iterdir()}
+    assert found == dict.fromkeys(loaded, b"three keys")
+    assert (wire.set_aside()[0] / "dump.rdb").read_bytes() == b"saved at the stop"
+
+
+def test_a_snapshot_under_a_name_that_redis_ignores_is_only_stored_on_request(wire, here):
+    write(wire.volume, {"dump.rdb": b"old", **LOG_OF_REDIS_7})
+    before = facts(wire.volume)
+    write(here, {"monday.rdb": b"three keys"})
+    with pytest.raises(OperationError, match=r"write music:/dump\.rdb .* write music:/monday\.rdb"):
+        wire.cp(here / "monday.rdb", "music:/", users=["app_cache"])
+    wire.cp(here / "monday.rdb", "music:/monday.rdb", users=["app_cache"])
+    assert facts(wire.volume) == before | facts(here)
+
+
 def test_a_folder_that_became_a_link_makes_cp_remove_nothing_outside(wire, here, database):
     outside = here.with_name("outside")
     write_database(here / "in/app.db", rows=100)
@@ -525,6 +701,6 @@ def test_without_a_manager_an_upload_says_that_root_gets_the_files(wire, here, m
     silent = SimpleNamespace(swarm_id="s", manager=Mock(side_effect=NoManagerError("off")))
     assert place._services(silent, "music") is None
     # This makes the volume's folder root's, whoever runs the test.
-    monkeypatch.setattr(copying, "ROOT_USER", ME)
+    monkeypatch.setattr(uploading, "ROOT_USER", ME)
     write(here, {"a": b"1"})
     assert "new files belong to root" in wire.cp(here, "music:/", user=None)

@@ -161,6 +161,23 @@ def test_services_stop_on_the_old_data_and_start_unchanged_on_the_new(lab):
     assert sorted(map(lab.rows, listed(lab.phone))) == ["earlier", "earlier", "present"]
 
 
+def test_files_change_in_place_only_while_the_services_are_stopped(lab):
+    def write(text):
+        lab.phone.write(f"{VOLUMES}/data/_data/rows", text)
+
+    def cut():
+        write("half")
+        raise OperationError("the connection broke")
+
+    before = copy.deepcopy((lab.services, lab.state))
+    with pytest.raises(OperationError, match="Run the same command again"):
+        in_place.change_files(lab, "data", HOST, print, cut)
+    assert lab.updated == [("app_web", "present"), ("app_agent", "present")]
+    in_place.change_files(lab, "data", HOST, print, lambda: write("new"))
+    assert lab.updated[-2:] == [("app_agent", "new"), ("app_web", "new")]
+    assert (lab.services, lab.state) == before
+
+
 def test_a_volume_that_was_deleted_and_restored_serves_when_its_stack_returns(lab):
     shutil.rmtree(lab.phone.root / VOLUMES / "data")
     lab.groups, lab.services = [], {}
