@@ -26,6 +26,8 @@ class EndsAtCommand(click.Command):
     options may come before or after the argument SERVICE."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        # Compose spells the option in both ways.
+        ctx.token_normalize_func = lambda name: "no-tty" if name == "no-TTY" else name
         valued = {
             name
             for option in self.params
@@ -134,7 +136,7 @@ def terminal(handler: Callable[..., Any]) -> Callable[..., Any]:
     """Declares --no-tty. Accepts -it out of habit from Docker, as a terminal is detected anyway."""
     handler = ignored("-t", "--tty")(ignored("-i", "--interactive")(handler))
     text = "Give the command no terminal."
-    return click.option("-T", "--no-tty", "--no-TTY", is_flag=True, help=text)(handler)
+    return click.option("-T", "--no-tty", is_flag=True, help=text)(handler)
 
 
 def _variables(

@@ -24,7 +24,7 @@ FOREIGN = {
     *("--adapter", "--config", "--no-trunc", "--no-deps", "--validate", "--dont-fork", "--vrrp"),
     *("--log-console", "--use-file", "--no-fail", "--no-reverse", "--ctstate", "--mark", "--syn"),
     *("logins.ghcr.io.password", "previousSecrets.notes.DB_PASSWORD.1", "--continue-on-error"),
-    *("previousSecrets.backupPassword.1", "SSL_CERT_FILE"),
+    *("previousSecrets.backupPassword.1", "SSL_CERT_FILE", "--absolute-names"),
     *("--filter", "--privileged", "--host", "--hard", "--no-edit", "--network", "STACK_NAME"),
 }
 # The flags after one of these words are that program's.
