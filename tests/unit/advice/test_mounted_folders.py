@@ -308,11 +308,12 @@ def test_a_copy_whose_target_has_vanished_is_repeated(app, folder, reason):
     ("store", "advice"),
     [("", "make room"), ("app", r"raise stacks\.app\.failoverSize and run `\w+ up`")],
 )
-def test_files_are_copied_once_the_phone_has_room(app, store, advice):
+def test_files_are_copied_once_the_phone_has_room(app, store, advice, monkeypatch):
     """Only `up` enlarges a store."""
     write(app.volume(), {"upload": b"own"})
     place = copying.place.find()
-    place.copy = replace(place.copy, stack=store)
+    place = replace(place, copy=replace(place.copy, stack=store))
+    monkeypatch.setattr(copying.place, "find", lambda *_: place)
     make_room = break_program(app, "stat", "*'%a %S'*", "exec echo 1 4096")
     with pytest.raises(OperationError, match=advice):
         app.follow(UPLOAD, "cp")

@@ -143,7 +143,6 @@ WALKERS = {
     "project_files.add_program": "the paths that the lab's program names",
     "secret_files._walk": "the files that git may have to ignore",
     "secret_files._subfolders": "the folders that a refused stack may mount",
-    "copying._upload": "what the user names to `cp`",
 }
 
 
