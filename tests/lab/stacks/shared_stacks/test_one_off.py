@@ -158,7 +158,9 @@ class TestOneOff:
         values = {"KEY": "it's\n{{two}} lines", "DOCKER_HOST": " Ё $HOME", "a.b": "c"}
         options = [word for pair in values.items() for word in ("-e", "=".join(pair))]
         show = "id -u; pwd; cat /proc/$$/environ"
-        words = lab.command(command, "-T", "-w", "/tmp", "-u", "33", *options, "panel", "sh")
+        # The service's entrypoint is a shell, which would drop the names with a dot.
+        start = ("--entrypoint", "sh", "panel") if command == "run" else ("panel", "sh")
+        words = lab.command(command, "-T", "-w", "/tmp", "-u", "33", *options, *start)
         done = subprocess.run(
             words,
             input=show,
