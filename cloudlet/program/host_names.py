@@ -19,7 +19,7 @@ from components.names import acme, login, proxy, public, site
 from components.names.proxy import Route
 from components.names.proxy_site import ProxySite, ProxySiteArgs
 from components.names.server_certificate import CertificateError, ServerCertificate, expiry
-from components.project import localhost
+from components.project import localhost, run_options
 from components.project.hints import hint, set_secret
 lazy from components.names import certificates
 
@@ -57,8 +57,7 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
     """Builds the HTTPS proxy's configuration and certificate; ``None`` if there are no hostnames.
 
     Raises:
-        ConfigError: the CA or certificate does not match the hostnames, or a hostname
-            lacks its password.
+        ConfigError: the CA is missing, or it or the certificate does not match the hostnames.
     """
     names, lab_name, now = lab.names, pulumi.get_stack(), datetime.now(UTC)
     if names is None:
@@ -77,7 +76,14 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
 
     certificate = _NOT_SIGNED if acme_settings else _certificate(names, hosts, now)
 
-    notes = [*public.notes(sites, stacks.specs), *_login_notes(names)]
+    notes, warnings = (
+        [*public.notes(sites, stacks.specs)],
+        _expiry_warnings(names, certificate, now),
+    )
+    if run_options.current().previews_command:
+        notes += _login_notes(names)
+    else:
+        warnings += _login_warnings(names)
     if certificate is _NOT_SIGNED and not acme_settings:
         notes.append(
             f"names: `{hint('up')}` creates the lab's authority, with a new root certificate"
@@ -88,12 +94,10 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
     at_localhost = stack_variables.is_at_localhost(lab)
     offers_root = has_own_authority and not at_localhost
     services = services_by_name(stacks.specs)
-    answering = {
-        host: route
-        for host, route in by_host.items()
-        # A stack that the program declares later is not known yet.
-        if route.service not in services or web_pages.has_tasks(services[route.service][1])
-    }
+    # A stack that the program declares later is not known yet.
+    known = {route.service for route in stacks.routes} & services.keys()
+    stopped = sorted(name for name in known if not web_pages.has_tasks(services[name][1]))
+    answering = {host: route for host, route in by_host.items() if route.service not in stopped}
     named_pages = _pages(answering, at_localhost)
     links = [*named_pages.items(), *_pages_at_ports(lab, stacks, secrets)]
     # Over HTTP, because a visitor downloads the root certificate from this page.
@@ -115,6 +119,7 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
             key=certificate.key,
             root=certificate.root,
             expires=int(certificate.expires.timestamp()),
+            stopped=stopped,
         ),
         targets={
             host + route.path: route_switch.Target(route.service, route.in_words)
@@ -126,7 +131,7 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
         pages={FRONT_PAGE_TITLE: front_page_url, **named_pages},
         output=_output(address, certificate, by_host, at_localhost),
         notes=notes,
-        warnings=_expiry_warnings(names, certificate, now),
+        warnings=warnings,
         ungenerated=ungenerated,
     )
 
@@ -204,10 +209,13 @@ def _expiry_warnings(names: Names, certificate: ServerCertificate, now: datetime
 def _ungenerated(names: Names, *, needs_authority: bool) -> Iterator[str]:
     if needs_authority and names.authority is None:
         yield f"authority: is missing, but names needs it; run `{hint('up')}` once to create it"
+
+
+def _login_warnings(names: Names) -> Iterator[str]:
     for name in names.without_password:
         yield (
-            f"{login.secret_name(name)}: is missing, but names.{name}.login needs it; run "
-            f"`{hint('up')}` once to create it"
+            f"{login.secret_name(name)}: is missing, so the login of names.{name} admits nobody; "
+            f"`{hint('up')}` creates a password, or run {set_secret(login.secret_name(name))}"
         )
 
 

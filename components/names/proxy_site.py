@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NotRequired
 
 import pulumi
 from pulumi.dynamic import Resource
@@ -27,6 +27,7 @@ class _Props(installed.InstalledProps):
     key: str
     root: str
     expires: float
+    stopped: NotRequired[list[str]]
 
 
 class ProxySiteProvider(installed.Installer):
@@ -35,7 +36,7 @@ class ProxySiteProvider(installed.Installer):
     script, installs = SCRIPT, "the names and the certificate"
     updates = (
         *("phone", "own_address", "address", "announced", "routes", "caddyfile", "page"),
-        *("chain", "key", "root", "expires", "script", *installed.INCOMPLETE),
+        *("chain", "key", "root", "expires", "stopped", "script", *installed.INCOMPLETE),
     )
 
     def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
@@ -58,6 +59,7 @@ class ProxySiteProvider(installed.Installer):
             "CERTIFICATE": props["chain"] + props["key"],
             "ROOT": props["root"],
             "EXPIRES": str(int(props["expires"]) or ""),
+            "STOPPED": " ".join(props.get("stopped", ())),
         }
         return installed.run(
             props,
@@ -81,7 +83,8 @@ class ProxySiteArgs:
     mDNS resolves the hostnames in ``announced`` to ``address``. ``routes`` has the service and port
     of each hostname, which the preview displays. ``chain``, ``key`` (secret) and ``root`` are PEM;
     ``root`` may be empty. ``expires`` is the certificate's expiry as a Unix time. If the managers
-    get their certificate by ACME, the three PEM texts are empty, and ``expires`` is 0.
+    get their certificate by ACME, the three PEM texts are empty, and ``expires`` is 0. Requests
+    do not wait for the ``stopped`` services.
     """
 
     address: str
@@ -93,6 +96,7 @@ class ProxySiteArgs:
     key: str = field(repr=False)
     root: str
     expires: int
+    stopped: Sequence[str] = ()
     phone: pulumi.Input[dict[str, Any]] = field(default_factory=dict[str, Any])
     own_address: str = ""
 

@@ -15,6 +15,8 @@ from .login import USER, USER_PREFIX
 from .proxy import Route
 
 Sites = Mapping[str, Sequence[Route]]
+# A request with this header gets its error after seconds, and does not wait out a restart.
+NO_WAIT_HEADER = "Cloudlet-No-Wait"
 _FOLDER = Path(__file__).parent
 
 
@@ -39,6 +41,7 @@ def caddyfile(
         logins=logins,
         user=USER,
         user_prefix=USER_PREFIX,
+        no_wait=NO_WAIT_HEADER,
         plain_host=localhost.host if at_localhost else None,
     )
 

@@ -16,6 +16,9 @@ NAMES_MARK='names by mDNS'
 OWN_FIREWALL=/etc/nftables.d/63_cloudlet-own-names.nft
 OWN_MARK='names for containers'
 RELOAD_SECONDS=5
+# A request does not wait for a service that has a file here. The proxy looks for each request, so it needs no reload.
+STOPPED_FOLDER=$FOLDER/stopped
+QUIET_TABLE=cloudlet_names
 
 # each_file COMMAND: calls COMMAND FILE MODE TEXT. The Caddyfile comes last, because it names the others.
 each_file() {
@@ -55,6 +58,34 @@ reload() {
 		words=$(try_reload 2>&1) || die "the proxy did not load its new files: $(printf '%s\n' "$words" | tail -n 1)"
 	fi
 	rm "$RELOAD_DUE"
+}
+
+mark_stopped() {
+	local file service
+	mkdir -p "$STOPPED_FOLDER"
+	for file in "$STOPPED_FOLDER"/*; do
+		contains " ${STOPPED-} " " ${file##*/} " || rm -f "$file"
+	done
+	for service in ${STOPPED-}; do
+		[ -e "$STOPPED_FOLDER/$service" ] || : >"$STOPPED_FOLDER/$service"
+	done
+}
+
+# hide_restart INTERFACE. After new routes, the proxy may restart to join a network, and its ports are closed meanwhile.
+# A client that gets no refusal asks again by itself. Only a reset that answers a SYN has the sequence number 0.
+# The rule expires, so that it hides no later fault. A kernel that lacks a part of it only refuses the clients.
+hide_restart() {
+	nft -f - 2>/dev/null <<-RULES || true
+		table ip $QUIET_TABLE
+		delete table ip $QUIET_TABLE
+		table ip $QUIET_TABLE {
+			set ports { type inet_service; flags timeout; elements = { 80 timeout 1h, 443 timeout 1h }; }
+			chain postrouting {
+				type filter hook postrouting priority 200; policy accept;
+				oifname "$1" tcp sport @ports tcp flags & rst == rst tcp sequence 0 drop
+			}
+		}
+	RULES
 }
 
 start_avahi() {
@@ -137,6 +168,10 @@ serve() {
 	mkdir -p "$FOLDER"
 	chmod 700 "$FOLDER"
 	each_file write_file
+	mark_stopped
+	if [ -e "$RELOAD_DUE" ]; then
+		hide_restart "$interface"
+	fi
 	reload
 	open_firewall "$OWN_FIREWALL" "$OWN_MARK" "docker*" "tcp dport { 80, 443 }"
 	withdraw_all_but "$@"
@@ -182,6 +217,7 @@ remove() {
 	withdraw_all_but
 	stop_avahi
 	close_firewall "$OWN_FIREWALL" "$OWN_MARK"
+	nft delete table ip "$QUIET_TABLE" 2>/dev/null || true
 	rm -rf "$FOLDER"
 }
 

@@ -187,7 +187,7 @@ def fault_of(
         ):
             page.sock = _wrap_tls(plain, place.hostname) if secure else plain
             headers = {"Authorization": authorization} if authorization else {}
-            page.request("GET", place.path or "/", headers=headers)
+            page.request("GET", place.path or "/", headers=headers | {site.NO_WAIT_HEADER: "1"})
             status = page.getresponse().status
     except TimeoutError:
         return _TIMED_OUT

@@ -266,23 +266,18 @@ def test_a_stacks_own_proxy_keeps_its_name_and_the_labs_proxy_does_not_restart(
 def test_a_name_whose_service_has_no_replicas_is_no_page_to_visit(root: Path) -> None:
     running, idle = (read(root, f"{WEB}, deploy: {{replicas: {count}}}").names for count in (1, 0))
     assert running.pages.keys() - idle.pages.keys() == {"wiki"}
+    assert (running.site.stopped, idle.site.stopped) == ([], ["wiki_web"])
+    assert running.site.caddyfile == idle.site.caddyfile
 
 
-@pytest.mark.parametrize(
-    ("names", "error"),
-    [
-        ({"wiki": "wiki_web:80"}, "authority: is missing"),
-        ({"wiki": {"service": "wiki_web:80", "login": True}}, "namePasswords.wiki: is missing"),
-    ],
-)
-def test_only_cloudlets_own_preview_passes_without_the_secrets_that_up_generates(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, names: Any, error: str
+def test_only_cloudlets_own_preview_passes_without_the_authority_that_up_generates(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    lab = read(tmp_path, names=names)
+    lab = read(tmp_path)
     monkeypatch.setattr(inputs, "read", lambda *_, **__: lab)
     monkeypatch.setattr(checks, "is_mocked", lambda: False)
     monkeypatch.setattr(checks.interruption, "report_run_error", nullcontext)
-    with pytest.raises(pulumi.RunError, match=error):
+    with pytest.raises(pulumi.RunError, match="authority: is missing"):
         checks.read()
     monkeypatch.setenv(run_options.VARIABLE, json.dumps({"previews_command": True}))
     assert checks.read()[0] is lab

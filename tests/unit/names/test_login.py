@@ -10,9 +10,11 @@ import pytest
 
 from cloudlet.operations.lifecycle.summary import summary
 from cloudlet.program import public_before
-from components.names import proxy
+from components.names import certificates, proxy
+from components.phones.login import ssh_login
+from components.project import run_options
 from components.services.specs.fingerprints import spec_digest
-from tests.unit.names.test_lab_names import preview, read  # noqa: F401  (a fixture)
+from tests.unit.names.test_lab_names import NOW, preview, read  # noqa: F401  (a fixture)
 from tests.unit.names.test_public import PUBLIC, public_caddyfile, published
 
 LOGIN = {"service": "wiki_web:80", "login": True}
@@ -64,17 +66,26 @@ def test_the_dev_labs_address_below_localhost_has_the_login_too(tmp_path):
     }
     lab = read(tmp_path, names={"wiki": LOGIN}, **dev, **PASSWORD)
     text = lab.names.site.caddyfile
-    assert len(hashes(text)) == text.count("reverse_proxy ") == 2
+    assert len(hashes(text)) == text.count("reverse_proxy wiki_web") == 2
 
 
-def test_before_the_first_up_a_preview_works_and_nothing_is_open(tmp_path, monkeypatch):
+def test_cloudlets_preview_says_that_up_creates_a_missing_password(tmp_path, monkeypatch):
+    monkeypatch.setenv(run_options.VARIABLE, json.dumps({"previews_command": True}))
     lab = published(tmp_path, wiki=PUBLIC | LOGIN)
     assert any("creates the password of wiki" in note for note in lab.names.notes)
-    (locked,) = hashes(public_caddyfile(lab))
+    assert lab.names.warnings == []
+
+
+@pytest.mark.parametrize("is_preview", [True, False])
+def test_plain_pulumi_locks_a_hostname_without_a_password(tmp_path, monkeypatch, is_preview):
+    monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: is_preview)
+    monkeypatch.setattr(ssh_login, "check", lambda *_: None)
+    authority = certificates.new_authority("school", "a.org", NOW)
+    lab = published(tmp_path, wiki=PUBLIC | LOGIN, authority=authority)
+    assert lab.names.ungenerated == []
+    assert "the login of names.wiki admits nobody; `make up` creates" in lab.names.warnings[0]
+    (locked,) = {*hashes(public_caddyfile(lab)), *hashes(lab.names.site.caddyfile)}
     assert not bcrypt.checkpw(b"", locked.encode())
-    monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
-    with pytest.raises(pulumi.RunError, match=r"namePasswords.wiki: is missing.*make up"):
-        published(tmp_path, wiki=PUBLIC | LOGIN)
 
 
 @pytest.mark.parametrize(

@@ -1,19 +1,16 @@
-"""A sticky hostname with the Caddy that phones get. The simulator has an older one."""
+"""A sticky hostname with the Caddy that phones get."""
 
 import http.client
-import re
-import shutil
 import socket
-import subprocess
 from contextlib import closing, contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from socketserver import UDPServer
 
 import pytest
 
-from components.names import site
 from components.names.proxy import Route
-from tests.support import loopback
+from tests.support import loopback, real_caddy
+from tests.support.real_caddy import caddy  # noqa: F401  (a fixture)
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration]
 
@@ -37,35 +34,18 @@ class Replica(BaseHTTPRequestHandler):
         self.end_headers()
 
 
-@pytest.fixture(scope="module")
-def caddy(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("caddy") / "env"
-    micromamba = shutil.which("micromamba") or pytest.skip("micromamba is not installed")
-    subprocess.run(
-        [micromamba, "create", "-yqp", folder, "-cconda-forge", "caddy=2.11"], check=True
-    )
-    return folder / "bin/caddy"
-
-
 @contextmanager
-def proxy(caddy, folder, upstream, *, is_public):
-    """Yields the port of one of the two proxies, without TLS."""
-    route = Route(name="app", service="app_web", port=upstream, title="", sticky=True)
-    sites, port = {"127.0.0.1": [route]}, loopback.free_port()
-    text = site.public_caddyfile(sites, "127.0.0.0/8", {})
-    if not is_public:
-        text = site.caddyfile("lab", sites, logins={}).replace("import certificate", "")
-        text = re.sub(r"(?ms)^http://.*?^}", "", text).replace("https://", "http://")
-    text = re.sub(r"\tadmin .*", f"admin off\nhttp_port {port}\ndefault_bind 127.0.0.1", text)
-    with loopback.serving(UDPServer(("127.0.0.1", 0), answer_as_docker)) as dns:
-        file = folder / "Caddyfile"
-        file.write_text(text.replace("refresh ", f"resolvers 127.0.0.1:{dns}\nrefresh "))
-        with loopback.program([caddy, "run", "--config", file], port, HOME=str(folder)):
-            yield port
+def proxy(program, folder, upstream, *, is_public):
+    routes = [Route(name="app", service="app_web", port=upstream, title="", sticky=True)]
+    with (
+        loopback.serving(UDPServer(("127.0.0.1", 0), answer_as_docker)) as dns,
+        real_caddy.proxy(program, folder, routes, dns, is_public=is_public) as port,
+    ):
+        yield port
 
 
 @pytest.mark.parametrize("is_public", [False, True])
-def test_a_client_keeps_its_replica_by_cookie_or_else_by_address(caddy, tmp_path, is_public):
+def test_a_client_keeps_its_replica_by_cookie_or_else_by_address(caddy, tmp_path, is_public):  # noqa: F811
     def ask(client, cookie=""):
         address = f"127.0.1.{client}"
         source = ("127.0.0.1" if is_public else address, 0)
@@ -86,7 +66,7 @@ def test_a_client_keeps_its_replica_by_cookie_or_else_by_address(caddy, tmp_path
 
 
 @pytest.mark.parametrize("is_public", [False, True])
-def test_a_client_leaves_a_dead_replica_that_is_still_in_dns(caddy, tmp_path, is_public):
+def test_a_client_leaves_a_dead_replica_that_is_still_in_dns(caddy, tmp_path, is_public):  # noqa: F811
     def ask(cookie=""):
         with closing(http.client.HTTPConnection("127.0.0.1", port, 30)) as connection:
             headers = {"X-Forwarded-For": "127.0.1.1", "Cookie": cookie}

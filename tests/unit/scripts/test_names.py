@@ -91,3 +91,12 @@ def test_a_new_front_page_closes_no_connection_of_the_proxy(manager: FakePhone) 
 def test_a_docker_that_fails_does_not_count_as_a_stopped_proxy(manager: FakePhone) -> None:
     manager.program("docker", "echo Docker is off >&2; exit 1")
     assert manager.fails(SCRIPT, "serve", *PLACE, **FILES).endswith("new files: Docker is off")
+
+
+def test_stopping_and_starting_a_service_closes_no_connection(manager: FakePhone) -> None:
+    manager.succeeds(SCRIPT, "serve", *PLACE, **FILES)
+    manager.calls()
+    for stopped in (["shop_web", "wiki_web"], ["wiki_web"], []):
+        manager.succeeds(SCRIPT, "serve", *PLACE, **FILES, STOPPED=" ".join(stopped))
+        assert sorted(file.name for file in (manager.root / FOLDER).glob("stopped/*")) == stopped
+    assert ["docker", "exec"] not in [call[:2] for call in manager.calls()]

@@ -83,7 +83,7 @@ class TestALogin:
         before = containers(lab)
         change_settings(lab, names=HOSTNAMES | LOGINS)
         assert "creates the password of wiki" in lab.operations("preview", "--verbose").ok().output
-        assert "namePasswords.wiki: is missing" in lab.pulumi("preview").output
+        assert "namePasswords.wiki: is missing" in lab.pulumi("preview").ok().output
         make_authority(lab)
         lab.up().ok()
         assert restarted(lab, before) == {"cloudlet-public_proxy"}
