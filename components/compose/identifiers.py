@@ -50,6 +50,8 @@ RUN_LABEL = "cloudlet.run"
 ONE_OFF_LABEL = "cloudlet.one-off"
 # Marks a job whose runs cannot overlap, because it has a guard port and a pinned volume.
 GUARDED_LABEL = "cloudlet.schedule.guarded"
+# Marks a service whose last update had the order `start-first` by cloudlet's choice.
+STARTS_FIRST_LABEL = "cloudlet.starts-first"
 # Tells monitoring that the service is healthy during its restart delay (see periodic.py).
 PERIODIC_LABEL = "cloudlet.periodic"
 # Each service of a stack with `stopped: true` has this label.

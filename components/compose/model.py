@@ -292,6 +292,8 @@ class Service:
     """The hostnames of other services in this one's settings; likewise excluded."""
     written_start_period: int | None = field(default=None, compare=False)
     """The health check's ``start_period`` before cloudlet extended it; likewise excluded."""
+    has_written_order: bool = field(default=False, compare=False)
+    """Whether its file sets ``update_config.order``; likewise excluded."""
     ulimits: tuple[Ulimit, ...] = ()
     tty: bool = False
     stdin_open: bool = False

@@ -144,6 +144,7 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
         mode=deployed.mode,
         replicas=deployed.replicas,
         update=deployed.update,
+        has_written_order=deployed.has_written_order,
         rollback=deployed.rollback,
         restart=_restart(fields, deploy_node, deployed.restart),
         resources=deployed.resources,

@@ -217,7 +217,8 @@ def _effect(rollout: PreviewStep, edited: set[str], phones: int) -> Effect | Non
     at_once = policy.get("Parallelism", 1) or tasks
     # A secret number arrives as its mask.
     is_all = isinstance(at_once, str) or at_once >= tasks
-    stops_all = is_all and policy.get("Order") != "start-first"
+    starts_first = policy.get("Order") == "start-first" or rollout.new.get("may_start_first")
+    stops_all = is_all and not starts_first
     return Effect.PAUSE if is_replaced or stops_all else Effect.RESTART
 
 

@@ -27,6 +27,7 @@ class Deploy:
     replicas: int
     labels: Mapping[str, str]
     update: UpdatePolicy
+    has_written_order: bool
     rollback: UpdatePolicy
     restart: RestartPolicy | None
     resources: Resources
@@ -58,12 +59,15 @@ def deploy(node: YamlNode) -> Deploy:
         )
     if mode.endswith("-job") and "update_config" in fields:
         fields["update_config"].problem("Swarm does not update jobs step by step; remove this key")
+    update = _policy_fields(fields.get("update_config"))
+    rollback = _policy_fields(fields.get("rollback_config"))
     return Deploy(
         mode=mode,
         replicas=fields.read("replicas", YamlNode.integer, 1),
         labels=fields.string_map("labels"),
-        update=_policy(fields.get("update_config"), "pause", "continue", "rollback"),
-        rollback=_policy(fields.get("rollback_config"), "pause", "continue"),
+        update=_policy(update, "pause", "continue", "rollback"),
+        has_written_order="order" in update,
+        rollback=_policy(rollback, "pause", "continue"),
         restart=fields.read("restart_policy", _restart_policy, None),
         resources=fields.read("resources", _resources, Resources()),
         placement=fields.read("placement", _placement, Placement()),
@@ -97,8 +101,11 @@ def restart(node: YamlNode) -> RestartPolicy | None:
     return None
 
 
-def _policy(node: YamlNode | None, *actions: str) -> UpdatePolicy:
-    fields = node.fields(_POLICY, optional={"failure_action"}) if node else Fields()
+def _policy_fields(node: YamlNode | None) -> Fields:
+    return node.fields(_POLICY, optional={"failure_action"}) if node else Fields()
+
+
+def _policy(fields: Fields, *actions: str) -> UpdatePolicy:
     default = UpdatePolicy()
     delay = fields.read("delay", duration, None)
     order = fields.get("order")

@@ -15,6 +15,7 @@ from components.services.jobs import schedule_of, without_runs
 
 from .disk_marks import is_mark
 from .docker_spec import OWN_HOST, health_spec
+from .update_order import with_written_order
 
 _CONTAINER = ("TaskTemplate", "ContainerSpec")
 _TASK = ("TaskTemplate",)
@@ -80,6 +81,7 @@ _EXACT = ("init", "labels", "deploy.labels", "sysctls")
 
 def changed_keys(sent: ServiceSpec, running: ServiceSpec) -> list[str]:
     """Returns the keys of a compose file whose values differ between the two specs."""
+    sent, running = with_written_order(sent), with_written_order(running)
     if schedule_of(sent) and schedule_of(running):
         sent, running = without_runs(sent), without_runs(running)
         # `docker service update`, which starts each run, sorts the mounts.

@@ -39,7 +39,7 @@ _NOT_OF_SPEC = (
     *("build", "as_written", "may_end", "own_hosts", "secret_marks", "host_ports"),
     *("depends_on_done", "depends_on_outside", "depends_on_started", "depends_on_restart"),
     *("proxied_ports", "called_hostnames", "written_start_period", "has_no_network"),
-    "closed_ports",
+    *("closed_ports", "has_written_order"),
 )
 # Keys of the compose file whose names differ from the model's.
 _KEYS = {

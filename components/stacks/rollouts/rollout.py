@@ -43,7 +43,7 @@ from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import inspect_service, manager_of
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
-from components.services import carriers, leftovers, stopping
+from components.services import carriers, leftovers, overlap, stopping
 from components.services.early_start import EARLY_LABEL
 from components.services.readiness import allocation, filled_folders
 from components.services.readiness.convergence import is_kept_ended, without_recovered_failures
@@ -437,6 +437,8 @@ def _send(
         handover.make_final()
     if not restarts:
         spec = keep_equivalent_parts(spec, running["Spec"])
+    if props.get("may_start_first"):
+        spec = overlap.with_order(manager, spec, running["Spec"], echo_once, restarts=restarts)
     login = props.get("login", "")
     handover.send(
         partial(update_service, manager, props["service"], spec, login, restarts=restarts)

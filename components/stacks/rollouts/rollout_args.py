@@ -19,6 +19,7 @@ from components.services.readiness.health_checks import seconds_to_install_check
 from components.services.readiness.ports import ServerPorts, server_ports
 from components.services.specs import spec_secrets
 from components.services.specs.spec_changes import KNOWN_SECRETS, Legend
+from components.services.specs.update_order import may_start_first
 from components.state.stacks import ServiceRecord
 from components.storage.folders.last_deployment import IMAGE_VOLUMES
 
@@ -66,6 +67,8 @@ class RolloutArgs:
     login: pulumi.Input[str] = ""
     until_done: bool = False
     may_end: bool = False
+    may_start_first: bool = False
+    """See ``services/specs/update_order.py``."""
     job: str = ""
     trial: pulumi.Input[dict[str, Any] | None] = None
     """See ``storage/updates/trial.py``."""
@@ -117,6 +120,7 @@ class RolloutArgs:
             # A different failure_action in the compose file is the user's choice.
             rolls_back=service.update.failure_action in (None, "rollback"),
             may_end=service.may_end,
+            may_start_first=may_start_first(service),
             ports=server_ports(service),
             check_start_period=seconds_to_install_check(service),
             is_built=service.build is not None,
@@ -159,6 +163,7 @@ def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
     """Returns the inputs that are missing while unused, as in the states of earlier releases."""
     plain = {
         "job": args.job,
+        "may_start_first": args.may_start_first,
         "backed_up": list(args.backed_up),
         "needs": list(args.needs) if args.backed_up else [],
         "ports": list(args.ports.tcp),

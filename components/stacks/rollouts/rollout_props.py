@@ -46,6 +46,7 @@ class RolloutInputs(_CommonProps):
     file_digest: str
     parts: dict[str, str]
     takes_back: bool
+    may_start_first: NotRequired[bool]
     handover: NotRequired[HandoverProps]
     ports: NotRequired[list[float]]  # TCP, including those of hostnames
     udp_ports: NotRequired[list[float]]

@@ -6,6 +6,7 @@ from typing import Any
 
 from components.compose.identifiers import RUN_LABEL, SENT_LABEL, VOLUME_LABEL
 from components.services.specs.docker_spec import OWN_HOST
+from components.services.specs.update_order import with_written_order
 from tests.support.lab import parity
 
 Objects = dict[tuple[str, str], Any]
@@ -16,6 +17,10 @@ _DEFAULTS = {
     "service.TaskTemplate.Runtime": "container",
     "service.TaskTemplate.ContainerSpec.Isolation": "default",
     "service.TaskTemplate.RestartPolicy.Condition": "any",
+    # What remains of an update for which cloudlet has chosen the order.
+    "service.UpdateConfig.Parallelism": 1,
+    "service.UpdateConfig.FailureAction": "pause",
+    "service.UpdateConfig.Order": "stop-first",
 }
 _ENDED = ("complete", "shutdown", "failed", "rejected")
 
@@ -36,11 +41,10 @@ def objects(lists: Mapping[str, Any]) -> Objects:
         found[kind, f"{name} (a second one)" if (kind, name) in found else name] = value
 
     for service in lists["services"]:
+        spec = with_written_order(service["Spec"])
         # Its hash has the ids of networks, which differ from lab to lab.
-        labels = {
-            key: it for key, it in service["Spec"].get("Labels", {}).items() if key != SENT_LABEL
-        }
-        spec = service["Spec"] | {"Labels": labels}
+        labels = {key: it for key, it in spec.get("Labels", {}).items() if key != SENT_LABEL}
+        spec = spec | {"Labels": labels}
         add("service", spec["Name"], spec | {"TaskTemplate": _task(spec["TaskTemplate"], names)})
     for network in lists["networks"]:
         if network["Scope"] == "swarm" and not network.get("Ingress"):

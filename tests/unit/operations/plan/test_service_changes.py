@@ -169,7 +169,7 @@ def test_the_keys_reach_every_field_of_a_service():
     # These steer `up`, and are no part of the service that runs. A build shows as a new image.
     of_up = {"depends_on_done", "depends_on_outside", "depends_on_started", "may_end", "as_compose"}
     of_up |= {"proxied_ports", "called_hostnames", "written_start_period", "depends_on_restart"}
-    of_up |= {"has_no_network", "closed_ports"}
+    of_up |= {"has_no_network", "closed_ports", "has_written_order"}
     unset = {"healthcheck", "logging", "mounts", "ports", "secrets", "configs", "ulimits"}
     assert constant - of_cloudlet - of_up - unset == {
         *("name", "build", "secret_marks", "update.no_delay", "rollback.no_delay"),
@@ -294,6 +294,11 @@ def test_the_plan_says_whether_a_service_restarts_or_pauses(deploy, edit, effect
     lines = f"deploy: {{{deploy}}}\n    {edit.replace('user: @', 'user: u@')}"
     service = service_of(lines.replace("@", "1"), lines.replace("@", "2"))
     assert service.effects == ((effect,) if effect else ())
+
+
+def test_one_replica_that_may_start_first_restarts_without_a_pause():
+    plan = plan_of(inputs("user: a"), inputs("user: b") | {"may_start_first": True})
+    assert plan.of_kind(ItemKind.SERVICE)[0].effects == (Effect.RESTART,)
 
 
 def test_the_plan_says_that_a_handover_runs_a_job_again():

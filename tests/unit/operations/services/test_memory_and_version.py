@@ -37,7 +37,12 @@ def test_a_phone_counts_the_memory_without_cached_files(tmp_path, shell, group, 
     phone = FakePhone(tmp_path, shell)
     phone.write(f"sys/fs/cgroup/{group}/{usage}", "5000001000\n")
     phone.write(f"sys/fs/cgroup/{group}/memory.stat", f"{statistics}\n")
-    assert phone.succeeds(memory.SCRIPT, "ended", "abc").split() == ["abc", "5000000000"]
+    phone.write("proc/meminfo", "MemTotal:  8000000 kB\nMemFree: 1 kB\nMemAvailable:  4 kB\n")
+    assert phone.succeeds(memory.SCRIPT, "ended", "abc").splitlines() == [
+        "abc 5000000000",
+        "MemTotal 8192000000",
+        "MemAvailable 4096",
+    ]
 
 
 @pytest.mark.parametrize(

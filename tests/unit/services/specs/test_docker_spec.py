@@ -53,7 +53,7 @@ FULL = Service(
 ELSEWHERE = {
     *("as_compose", "as_written", "depends_on_started", "may_end", "secret_marks"),
     *("host_ports", "proxied_ports", "called_hostnames", "written_start_period"),
-    *("has_no_network", "closed_ports"),
+    *("has_no_network", "closed_ports", "has_written_order"),
     "depends_on_restart",
     "image",
     "build",

@@ -1,0 +1,92 @@
+"""The rules for starting a web service's new task before its old one stops. Does no I/O.
+
+The order depends on the phones' free memory, so a rollout chooses it for each update. It is in
+neither the stored spec nor the digest. In the swarm, a label tells it from the file's own order.
+"""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from components.compose import Mount, Service, storage
+from components.compose.folders.data_folders import is_release
+from components.compose.identifiers import STARTS_FIRST_LABEL
+from components.placement.pipeline import is_single_task
+from components.remote.swarm_objects import ResourceAmounts, ServiceSpec, TaskSpec, UpdateSpec
+
+# keep_reserves.sh keeps this much of a phone's memory from the containers.
+_RESERVE_PARTS = 6
+_MAX_RESERVE_BYTES = 384 * 2**20
+
+
+def may_start_first(service: Service) -> bool:
+    """Returns whether a placed service has a hostname and no data, leaves the order open, and can
+    have two tasks on one phone."""
+    if not service.proxied_ports or service.has_written_order or is_single_task(service):
+        return False
+    needs_own_phone = (
+        service.host_ports is not None
+        or storage.has_host_port(service)
+        or service.placement.max_replicas_per_node
+        or service.resources.reserve_generic
+    )
+    return not needs_own_phone and not any(map(_is_data, service.mounts))
+
+
+def _is_data(mount: Mount) -> bool:
+    if mount.type == "bind":
+        # Swarm prefers a phone without the old task, which may lack even a read-only folder.
+        return not mount.read_only or storage.is_local_data(mount)
+    return mount.type == "volume" and not mount.read_only and not is_release(mount.source)
+
+
+def starting_first(spec: ServiceSpec) -> ServiceSpec:
+    """Returns a copy of the spec with the order ``start-first``, marked as cloudlet's choice."""
+    # In a policy without a parallelism, Swarm replaces all tasks at once.
+    policy = spec.get("UpdateConfig") or UpdateSpec(Parallelism=1, FailureAction="pause")
+    return {
+        **spec,
+        "Labels": {**spec.get("Labels", {}), STARTS_FIRST_LABEL: "true"},
+        "UpdateConfig": {**policy, "Order": "start-first"},
+    }
+
+
+def with_written_order(spec: ServiceSpec) -> ServiceSpec:
+    """Returns the spec without the effect of :func:`starting_first`."""
+    labels = spec.get("Labels") or {}
+    if STARTS_FIRST_LABEL not in labels:
+        return spec
+    return {
+        **spec,
+        "Labels": {key: value for key, value in labels.items() if key != STARTS_FIRST_LABEL},
+        "UpdateConfig": {**(spec.get("UpdateConfig") or {}), "Order": "stop-first"},
+    }
+
+
+@dataclass(frozen=True, kw_only=True)
+class PhoneMemory:
+    """A phone's memory in bytes. ``of_tasks`` is what one service's tasks use there."""
+
+    total: int
+    available: int
+    of_tasks: int
+
+    @property
+    def spare(self) -> int:
+        """What containers can still take before the kernel kills one of them."""
+        return self.available - min(self.total // _RESERVE_PARTS, _MAX_RESERVE_BYTES)
+
+
+def reservation(task: TaskSpec) -> ResourceAmounts:
+    """Returns what Swarm reserves for a task."""
+    return (task.get("Resources") or {}).get("Reservations") or {}
+
+
+def fits_reservation(new: TaskSpec, others: Iterable[TaskSpec], phone: ResourceAmounts) -> bool:
+    """Returns whether Swarm can schedule a task beside the ``others``. If not, the new task and the
+    old one would wait for each other."""
+    reserved = [reservation(task) for task in (new, *others)]
+    return all(
+        sum(amounts.get(kind, 0) for amounts in reserved) <= phone.get(kind, 0)
+        for kind in ("MemoryBytes", "NanoCPUs")
+        if reservation(new).get(kind)
+    )
