@@ -47,6 +47,8 @@ class ProxySiteProvider(installed.Installer):
             yield "names: a login gets a new password"
         if olds["routes"] == news["routes"] and olds["page"] != news["page"]:
             yield "names: the front page changes"
+        elif olds.get("stopped", []) != news.get("stopped", []):
+            yield "names: the proxy learns which services are stopped"
         if olds["root"] != news["root"] and news["root"]:
             yield "names: the lab has a new root certificate, which every visitor must install"
         elif olds["expires"] != news["expires"]:
