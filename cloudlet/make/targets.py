@@ -141,6 +141,8 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     "update": [
         _argument("APP"),
         _flag("UNDO"),
+        _flag("KEEP_DATA", from_environment=False),
+        _option("SERVICE", from_environment=False),
         _flag("KEEP"),
         _UNATTENDED,
         _SECONDS,

@@ -16,7 +16,7 @@ from components.compose import ComposeError, StackSpec, secret_places
 from components.compose.units import parse_duration
 from components.config import plain_secrets
 from components.config.paths import portable
-from components.images import lab_images, registry_login
+from components.images import lab_images, pinned_builds, registry_login
 from components.images.builds import builder_check
 from components.images.builds.build_context import Context
 from components.images.lab_images import registry_place
@@ -124,7 +124,8 @@ def read(
                 raise ComposeError(tuple(lost))
             first_files = {name: stack.files[0] for name, stack in lab.stacks.items()}
             new_secret_files.ignore(first_files, some.specs, root)
-            return some, lab_images.lab_contexts(lab, some.specs, root, lock.rebuilt)
+            found = lab_images.lab_contexts(lab, some.specs, root, lock.rebuilt)
+            return some, pinned_builds.apply(found, lock)
 
         stacks, contexts = other_stacks.read(lab.stacks, read_only)
         builder_check.check(contexts)

@@ -11,6 +11,7 @@ from components.compose import StackSpec
 from components.compose.keys.build import users_by_build
 from components.compose.report import one_line
 from components.config.paths import portable
+from components.project.hints import hint
 from components.project.program_terms import setting_name
 
 from .builds import build_context
@@ -105,8 +106,14 @@ def contexts(
 
 
 def warnings(contexts_by_stack: Mapping[str, Mapping[str, Context]]) -> Iterator[str]:
-    """Yields a warning for each stack whose builds lack files that Docker would give them."""
+    """Yields a warning for each stack whose builds lack files that Docker would give them, or that
+    runs an earlier build."""
     for stack, stack_contexts in contexts_by_stack.items():
+        if keys := ", ".join(key for key, context in stack_contexts.items() if context.pinned):
+            yield (
+                f"lock: {stack} runs an earlier build of {keys}, because it was rolled back. The "
+                f"next edit of that code ends this, and so does `{hint('update', app=stack)}`"
+            )
         places = {
             f"{', '.join(context.secret_files)} in "
             f"{context.ignore or context.folder / '.dockerignore'}"

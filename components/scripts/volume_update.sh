@@ -6,6 +6,13 @@
 #   volume_update.sh keep VOLUME NAME STACK PURPOSE
 #                                    makes or completes that copy of a volume that no container uses. The inventory lists
 #                                    it only when it is complete
+#   volume_update.sh keep_paused STACK [VOLUME NAME]...
+#                                    completes these pre-update backups during one pause of the volumes' writers
+#   volume_update.sh link VOLUME     lets this name stand for the bind mount in the setting FOLDER, in the tasks above.
+#                                    It prints nothing if that is no file or folder
+#   volume_update.sh links           prints those names
+#   volume_update.sh overwrite NAME VOLUME PRESENT
+#                                    as `back`, but gives such a bind mount the files at once
 #   volume_update.sh kept            prints NAME PURPOSE STACK for each complete copy that `keep` has made
 #   volume_update.sh back NAME VOLUME PRESENT
 #                                    stages the files of the copy NAME, for `volume_replace.sh commit`. PRESENT is the copy
@@ -22,11 +29,48 @@
 # shellcheck shell=sh
 . include/volumes.sh
 . include/duplicate.sh
+. include/pauses.sh
 
 MARK=cloudlet.put-back
 PURPOSE=cloudlet.purpose
 # A copy leaves so much of the disk to the services.
 SPARE_KB=102400
+
+links() { ls "$links" 2>/dev/null || true; }
+
+is_bound() { [ -L "$links/$1" ]; }
+
+link() {
+	if [ -d "${FOLDER:?}" ] || [ -f "$FOLDER" ]; then
+		mkdir -p "$links"
+		rm -f "$links/$1"
+		ln -s "$FOLDER" "$links/$1"
+		flush "$links"
+		echo "$1"
+	fi
+}
+
+# source_of VOLUME: prints the folder with its files. For the bind mount of a single file, that has a copy of it.
+source_of() {
+	if ! is_bound "$1"; then
+		folder_of "$1" || die "the volume $1 is not here"
+	elif [ -d "$links/$1" ]; then
+		(cd -P "$links/$1" && pwd)
+	else
+		rm -rf "${links:?}/.$1"
+		mkdir -m 700 "$links/.$1"
+		cp -pL "$links/$1" "$links/.$1/file" || die "the bind mount $1 cannot be read"
+		echo "$links/.$1"
+	fi
+}
+
+idle_source() {
+	if is_bound "$1"; then
+		source_of "$1"
+	else
+		idle_folder "$1"
+	fi
+}
 
 purpose_of() { cut -d ' ' -f 1 "$volumes/$1/$PURPOSE" 2>/dev/null || true; }
 
@@ -62,7 +106,12 @@ state_of_base() {
 
 needs() {
 	local folder
-	folder=$(folder_of "$1") || die "the volume $1 is not here"
+	if is_bound "$1" && [ -f "$links/$1" ]; then
+		# source_of copies it, too.
+		stat -L -c %b "$links/$1"
+		return
+	fi
+	folder=$(source_of "$1")
 	state_of "$folder" | mark_changes "$(state_of_base "$(base_of "$1")")" - | marked_kilobytes "$folder" -
 }
 
@@ -88,7 +137,7 @@ first_pass() {
 
 prepare() {
 	local folder base
-	folder=$(folder_of "$1") || die "the volume $1 is not here"
+	folder=$(source_of "$1")
 	base=$(base_of "$1")
 	# An earlier run has made the copy, or `keep` will only link the files.
 	if [ "$4" != before-update ] && { is_kept "$2" || [ -z "$base" ]; }; then
@@ -132,11 +181,11 @@ end_copy() {
 
 keep() {
 	local folder base
-	folder=$(idle_folder "$1")
+	folder=$(idle_source "$1")
 	base=$(base_of "$1")
 	create_incomplete "$2" "$3"
 	echo "$4 $3" >"$volumes/$2/$PURPOSE"
-	if [ "$4" = before-update ] || ! can_link "$folder" "$volumes"; then
+	if [ "$4" = before-update ] || is_bound "$1" || ! can_link "$folder" "$volumes"; then
 		copy_idle "$folder" "$2" "$base"
 		end_copy "$folder" "$2"
 	elif [ -n "$base" ] && (copy_idle "$folder" "$2" "$base" && check_room_for_back "$base") 2>/dev/null; then
@@ -146,11 +195,64 @@ keep() {
 		rm -f "$volumes/$2/$COPIED_STATE"
 		duplicate "$folder" "$volumes/$2" link
 	fi
-	idle_folder "$1" >/dev/null
+	is_bound "$1" || idle_folder "$1" >/dev/null
 	if [ "$4" = before-update ]; then
-		date +%s >"${folder%/*}/$TRIAL"
+		begin_trial "$1" "$folder"
 	fi
 	complete_copy "$2"
+	sync
+}
+
+# begin_trial VOLUME FOLDER
+begin_trial() { is_bound "$1" || date +%s >"${2%/*}/$TRIAL"; }
+
+# for_pairs FUNCTION [VOLUME NAME]...
+for_pairs() {
+	local action="$1"
+	shift
+	while [ $# -gt 0 ]; do
+		"$action" "$1" "$2"
+		shift 2
+	done
+}
+
+begin_paused() {
+	create_incomplete "$2" "$stack"
+	echo "before-update $stack" >"$volumes/$2/$PURPOSE"
+	used="$used $1"
+}
+
+copy_paused() {
+	local folder
+	folder=$(source_of "$1")
+	[ -d "$folder" ] || die "this phone does not serve $1 just now"
+	copy_idle "$folder" "$2" "$(base_of "$1")"
+	# A rollback trusts this state, and the paused programs may have mapped their files.
+	settle "$folder" "$unfinished/state"
+}
+
+end_paused() {
+	local folder
+	folder=$(source_of "$1")
+	end_copy "$folder" "$2"
+	begin_trial "$1" "$folder"
+	complete_copy "$2"
+}
+
+# shellcheck disable=SC2086 # a list of volumes
+keep_paused() {
+	local stack="$1"
+	local used=''
+	shift
+	for_pairs begin_paused "$@"
+	# The paused services would otherwise wait for this.
+	sync
+	begin_record
+	pause_writers $used
+	for_pairs copy_paused "$@"
+	require_paused "$own_record" $used
+	resume "$own_record"
+	for_pairs end_paused "$@"
 	sync
 }
 
@@ -164,11 +266,16 @@ kept() {
 	done
 }
 
+# mark_for_back NAME PRESENT: marks what has changed since the copy NAME
+mark_for_back() {
+	into "$unfinished/marked" mark_changes "$volumes/$2/$COPIED_STATE" "$volumes/$1/$COPIED_STATE" || return
+	# Only tar gives folders all their metadata.
+	sed -i 's/^= 4/+ 4/' "$unfinished/marked"
+}
+
 # take_back NAME FOLDER PRESENT: the volume keeps the files that have not changed since the copy NAME
 take_back() {
-	into "$unfinished/marked" mark_changes "$volumes/$3/$COPIED_STATE" "$volumes/$1/$COPIED_STATE" || return
-	# Only tar gives folders all their metadata.
-	sed -i 's/^= 4/+ 4/' "$unfinished/marked" || return
+	mark_for_back "$1" "$3" || return
 	cp -dRl "$2/." "$unfinished/files" || return
 	catch_up "$volumes/$1/_data" "$unfinished/files" "$unfinished/marked"
 }
@@ -194,6 +301,27 @@ back() {
 		duplicate "$source" "${folder%/*}" link
 		echo linked
 	fi
+}
+
+# PRESENT has every file that this replaces, and a second run completes one that was killed.
+overwrite() {
+	local source folder
+	source=$(idle_folder "$1")
+	is_kept "$3" || die "the present files of $2 have no copy"
+	if [ ! -d "$links/$2" ]; then
+		cp -p "$source/file" "$(readlink -f "$links/$2")"
+	else
+		folder=$(source_of "$2")
+		begin_duplicate "$volumes/$3"
+		or_give_up put_over "$1" "$folder" "$3"
+		rm -rf "$unfinished"
+	fi
+	sync
+}
+
+# put_over NAME FOLDER PRESENT
+put_over() {
+	mark_for_back "$1" "$3" && catch_up "$volumes/$1/_data" "$2" "$unfinished/marked"
 }
 
 mark() {
@@ -241,6 +369,7 @@ end_trial() {
 	local volume
 	for volume; do
 		rm -f "$volumes/$volume/$TRIAL"
+		rm -rf "${links:?}/.$volume"
 	done
 	touch "$LOOK_NOW"
 }
@@ -259,11 +388,13 @@ main() {
 	local task="$1"
 	shift
 	volumes=$(volumes_folder)
+	# With the records of bind mounts, because the copies of one outlive cloudlet's own folder.
+	links=${volumes%/*}/cloudlet-image-records/bind-mounts
 	case $task in
 	free) free_disk "$@" ;;
 	end) end_trial "$@" ;;
 	room) free_kb "$volumes" ;;
-	kept | needs) "$task" "$@" ;;
+	kept | needs | link | links) "$task" "$@" ;;
 	prepare) with_copy "$2" prepare "$@" ;;
 	keep) with_copy "$2" exclusively keep "$@" ;;
 	drop)

@@ -7,7 +7,7 @@ more cases. This module does no I/O.
 from collections.abc import Iterator
 
 from components.remote.swarm_objects import ServiceSpec
-from components.storage.downgrades import downgrade_inputs, version_messages
+from components.storage.downgrades import downgrade_inputs, sidecars, version_messages
 from components.storage.downgrades.image_history import OTHER_DATA
 from components.storage.downgrades.version_check import check
 from components.storage.downgrades.version_model import (
@@ -30,13 +30,14 @@ def for_change(old: ServiceSpec, new: ServiceSpec, image: str) -> Iterator[str]:
     mounts = downgrade_inputs.written_volumes(new["TaskTemplate"]["ContainerSpec"])
     for service in deployed:
         # The service may also have data in a database, or in a folder of the phone.
-        other = {OTHER_DATA + service.stack: ""}
+        is_sidecar = not (mounts or service.bound) and sidecars.is_proxy_or_cache(image)
+        other = {} if is_sidecar else {OTHER_DATA + service.stack: ""}
         planned = PlannedService(
             service=service.service, image=image or service.image, mounts=mounts | other
         )
         findings = check([planned], deployed, dict.fromkeys(service.mounts, VolumeState())).findings
         for line in version_messages.describe(
-            [finding for finding in findings if isinstance(finding, Downgrade)]
+            [one for one in findings if isinstance(one, Downgrade) and not one.is_worth_a_trial]
         ):
             yield f"warning: {line}. {_HELD}"
         for abandoned in (finding for finding in findings if isinstance(finding, Abandoned)):

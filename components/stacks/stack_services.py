@@ -27,9 +27,9 @@ from components.services.specs.docker_spec import (
 from components.services.specs.fingerprints import spec_digest, spec_parts
 from components.services.specs.service_args import IGNORED, REPLACING, service_args
 from components.services.stack_order import in_dependency_order
-from components.storage.downgrades import downgrade_inputs
 from components.storage.folders.last_deployment import image_record, storage_of
 from components.storage.gates import Gate
+from components.storage.updates import coverage
 from components.storage.updates.data_check import Decision
 from components.unrecorded.objects import Wanted
 
@@ -69,7 +69,7 @@ class StackServices:
         self._gates = {key: [guard] for key, guard in gate(references).items()} if gate else {}
         own: Mapping[str, _Dependency] = own_gate(references) if own_gate else {}
         self._own_gates = {key: [resource] for key, resource in own.items()}
-        self._backed_up = downgrade_inputs.pinned_data(spec) if gate else []
+        self._backed_up = coverage.Coverage.of(spec).names if gate else []
         self._known_secrets = sorted((scope.secret_values | secret_marks.searchable(spec)) - {""})
         self._started: dict[str, _Dependency] = {}
         self._digests: dict[str, pulumi.Output[str]] = {}
@@ -216,6 +216,7 @@ class StackServices:
             access=scope.swarm.access,
             trial=self._trial(service),
             backed_up=self._backed_up,
+            is_sidecar=coverage.is_sidecar(service),
             needs=[f"{scope.spec.name}_{key}" for key in service.depends_on],
             later_names=later_names(service, scope.spec) if server_ports(service) else (),
             subnets={network.name: network.subnets for network in networks if network.subnets},

@@ -13,6 +13,7 @@ from contextlib import nullcontext, suppress
 from dataclasses import asdict, dataclass, field, replace
 from datetime import UTC, datetime
 from email.message import Message
+from itertools import batched
 from types import SimpleNamespace
 from unittest.mock import patch
 
@@ -34,6 +35,8 @@ from components.compose.identifiers import (
     PHONE_LABEL,
     VOLUME_LABEL,
 )
+from components.images import pinned_builds
+from components.images.builds.build_context import Context
 from components.images.upstream import NotFoundError, Upstream
 from components.images.versions import image_lock, lock_file
 from components.images.versions.image_facts import Registries
@@ -69,7 +72,7 @@ from tests.support.compose_app import ROLLOUT
 
 SERVICE_LABEL = "com.docker.swarm.service.name"
 # The tasks of the phones' scripts with which an update changes something.
-CHANGES = ("write", "keep", "stage", "commit", "mark", "drop")
+CHANGES = ("write", "keep", "keep_paused", "overwrite", "stage", "commit", "mark", "drop")
 
 
 class KilledError(BaseException):
@@ -141,13 +144,14 @@ class Machine:
     def __init__(self, lab, name, free):
         self.lab, self.phone, self.free = lab, name, free
         self.volumes, self.staged, self.awaited, self.containers = {}, {}, "", []
-        self.unnamed, self.images = {}, set()
+        self.unnamed, self.images, self.folders, self.links = {}, set(), {}, {}
 
     def script(self, name, *words, settings=None, **_):
         if name == "inventory.sh":
             copies = (
                 f"copy plain - {key} {it.generation} {'files' if it.rows else 'empty'} 1 0"
                 for key, it in self.volumes.items()
+                if key[0] != "@"
             )
             awaited = (f"awaited {line}" for line in self.awaited.splitlines())
             return "\n".join([f"room {self.free} {self.free}", *copies, *awaited])
@@ -164,7 +168,11 @@ class Machine:
 
     def do_write(self, records):
         for name, _, text in (line.partition(" ") for line in records.splitlines()):
-            self.volumes[name].record = text
+            (
+                self.volumes.setdefault(name, Data(rows={0}))
+                if name[0] == "@"
+                else self.volumes[name]
+            ).record = text
 
     def do_await(self, lines):
         self.awaited = lines
@@ -194,6 +202,22 @@ class Machine:
     def do_keep(self, volume, name, stack, purpose, *_):
         kept = copy.deepcopy(self._idle(volume))
         self.volumes[name] = replace(kept, generation=0, purpose=f"{purpose} {stack}")
+
+    def do_keep_paused(self, stack, *words):
+        for volume, name in batched(words, 2, strict=True):
+            kept = copy.deepcopy(self.links.get(volume) or self.volumes[volume])
+            self.volumes[name] = replace(kept, generation=0, purpose=f"before-update {stack}")
+
+    def do_link(self, name, path):
+        self.links[name] = self.folders[path]
+        return name
+
+    def do_links(self):
+        return "\n".join(self.links)
+
+    def do_overwrite(self, name, folder, _present):
+        old, present = self.volumes[name], self.links[folder]
+        present.rows, present.schema = {*old.rows}, old.schema
 
     def do_free(self, *_volumes):
         pass
@@ -238,7 +262,7 @@ class Machine:
     def _idle(self, volume):
         if any({"Name": volume} in it["Mounts"] for it in self._containers()):
             raise PhoneError(f"{volume} is still in use; stop that first")
-        return self.volumes[volume]
+        return self.links.get(volume) or self.volumes[volume]
 
     def _containers(self):
         tasks = [
@@ -265,7 +289,8 @@ class Machine:
         if name not in self.lab.swarm:
             raise EngineError(self.phone, 404, f"no such service: {name}")
         version = {"Index": self.lab.revisions.get(name, 0)}
-        return {"ID": name, "Spec": copy.deepcopy(self.lab.swarm[name]), "Version": version}
+        spec = copy.deepcopy(self.lab.swarm[name])
+        return {"ID": name, "Spec": spec, "Version": version} | self.lab.changes.get(name, {})
 
     def _task(self, name):
         lab = self.lab
@@ -344,7 +369,8 @@ class Machine:
 class ImitatedLab:
     """The phones a and b; b has more room, and so gets the volumes. ``stacks`` has the compose
     files, which share one folder. ``starts`` has each task's start, with the schema that it met.
-    ``settings`` has each stack's settings, and ``options`` are those of each `up`.
+    ``settings`` has each stack's settings, and ``options`` are those of each `up`. A service with
+    `build` gets the release ``code`` of its image.
 
     ``broken`` and ``unhealthy`` have images, each as its name and release. The first ones crash at
     once, the others while they are watched. With a ``fault``, no service runs well.
@@ -361,6 +387,7 @@ class ImitatedLab:
         self.options, self.in_code = RunOptions(), []
         self.settings, self.configs, self.revisions, self.since = {}, {}, {}, {}
         self.broken, self.unhealthy, self.on_change = set(), set(), lambda: None
+        self.changes, self.code, self.builds = {}, 0, {}
         self._connect(monkeypatch)
 
     def _connect(self, monkeypatch):
@@ -427,7 +454,11 @@ class ImitatedLab:
         return moved.MovedSwarm(managers={"a": "old"}, members=members, leader=leader, foreign=[])
 
     def _recorded(self):
-        versions = {name: locked(it) for name, it in self.rolled_out.items()}
+        versions = {
+            name: locked(it)
+            for name, it in self.rolled_out.items()
+            if "abcdef" not in it.partition("@")[0]
+        }
         return recorded.RecordedState(versions=versions, looked_up=self.looked_up)
 
     def _save_lock(self, _stack, _configured, locks):
@@ -467,6 +498,7 @@ class ImitatedLab:
         resources = [
             {"type": f"{kind}Volumes", "outputs": self.stored},
             {"type": f"{kind}SwarmInit", "id": "swarm"},
+            *({"type": f"{kind}BuiltImage", "outputs": it} for it in self.builds.values()),
         ]
         return {"deployment": {"resources": resources if self.stored else []}}
 
@@ -514,6 +546,8 @@ class ImitatedLab:
         return DeployedLab(stack=stack, configured=configured, hosts=self.hosts, swarm_id="swarm")
 
     def data(self, volume):
+        if volume[0] == "/":
+            return self.machines["a"].folders.setdefault(volume, Data())
         return self.machines[self.labels[volume][0]].volumes[volume]
 
     def stage(self, stack):
@@ -543,6 +577,11 @@ class ImitatedLab:
 
     def send(self, spec):
         name, before = spec["Name"], dict(self.tasks)
+        if name in self.swarm:
+            self.changes[name] = {
+                "PreviousSpec": self.swarm[name],
+                "UpdatedAt": _timestamp(self.time),
+            }
         self.swarm[name], self.revisions[name] = spec, self.revisions.get(name, 0) + 1
         self.schedule()
         self.since |= {key: self.time for key, it in self.tasks.items() if before.get(key) != it}
@@ -616,7 +655,9 @@ class ImitatedLab:
                 image = image_lock.reference(self.locks.of(stack), service.image)
                 runs = self.tasks.get(name, [""])[0] if is_taken_over else ""
                 known = self.looked_up.get(place_, runs)
-                if image.startswith("acme/") and "@" not in image:
+                if service.build:
+                    image = self._build(stack, service, options or self.options)
+                elif image.startswith("acme/") and "@" not in image:
                     is_known = known.partition("@")[0] == image
                     image = looked_up[place_] = known if is_known else self.releases.resolve(image)
                 self.planned[name] = image
@@ -630,6 +671,17 @@ class ImitatedLab:
             self.looked_up, self._in_state = looked_up, {*self.specs}
         self.schedule()
         return int(has_failed)
+
+    def _build(self, stack, service, options):
+        owner, digest = service.build.owner or service.name, f"{self.code:012}"
+        context = Context(folder=self.folder, dockerfile=self.folder, ignore=None, digest=digest)
+        with patch.dict(os.environ, options.variables()):
+            contexts = pinned_builds.apply({stack: {owner: context}}, self.locks)
+        pinned, name = contexts[stack][owner].pinned, service.image.partition(":")[0]
+        image = pinned or f"{name}:abcdef{self.code}@{self.releases.tags[name][f'1.{self.code}.0']}"
+        outputs = {"stack": stack, "service": owner, "digest": digest, "pinned": pinned}
+        self.builds[stack, owner] = outputs | {"reference": image}
+        return image
 
     def _deploy(self, check, options):
         """Does what the gates and Pulumi's engine do. Returns whether all stacks are deployed."""
@@ -736,9 +788,13 @@ class ImitatedLab:
                 if self._sent.get(name, wanted) != wanted:
                     # The service's label shows that a different spec was sent.
                     self._sent[name] = None
-                with taking_part(name, "swarm", props, lambda: site):
+                with taking_part(name, "swarm", props, lambda: site) as trial:
                     self._stop_predecessors(spec)
+                    before = self.swarm.get(name)
                     self.send(copy.deepcopy(wanted))
+                    if before and service.build and not trial and self.crashes(name):
+                        self.send(before)
+                        raise waiting.ServiceFailedError(f"{name} crashes, and is rolled back")
                     self._converge(None, name)
                 self._sent[name] = wanted
             self.rolled_out[name] = self.planned[name]
@@ -759,7 +815,7 @@ class ImitatedLab:
             return None
         stopped = {OWNER_STOPPED_LABEL: "true"} if service.stopped else {}
         mounts = [
-            {"Type": "volume", "Source": it.source, "Target": it.target, "ReadOnly": it.read_only}
+            {"Type": it.type, "Source": it.source, "Target": it.target, "ReadOnly": it.read_only}
             for it in service.mounts
         ]
         ports = [

@@ -14,6 +14,13 @@ from components.project.own_program import is_own_program
 @command(Section.APPLICATIONS)
 @click.argument("app", default="", shell_complete=completers.stacks)
 @click.option("--undo", is_flag=True, help="Roll back APP's last update, including its data.")
+@click.option("--keep-data", is_flag=True, help="With --undo: roll back only the images.")
+@click.option(
+    "--service",
+    default="",
+    metavar="SERVICE",
+    help="With --undo: roll APP back to before this service's last update.",
+)
 @click.option("--keep", is_flag=True, help="Write APP's installed versions into the lock file.")
 @click.option(
     "--unattended", is_flag=True, help="Install new releases of the stacks that have autoUpdate."
@@ -22,9 +29,12 @@ from components.project.own_program import is_own_program
 @options.yes
 @options.verbose
 @options.stack
-def run(
+def run(  # noqa: PLR0913  one for each option
+    *,
     app: str,
     undo: bool,
+    keep_data: bool,
+    service: str,
     keep: bool,
     unattended: bool,
     seconds: float | None,
@@ -38,6 +48,11 @@ def run(
     from cloudlet.operations.updates import undo as undoing
     from cloudlet.operations.updates.keep import keep as keep_installed
 
+    if (keep_data or service) and not undo:
+        option = (
+            option_hint("keep_data") if keep_data else option_hint("service", service, "update")
+        )
+        raise OperationError(f"{option} needs {option_hint('undo')}")
     if unattended:
         from cloudlet.cli import unattended as unattended_run
 
@@ -53,9 +68,14 @@ def run(
         return listing.show(prepare.lab(stack), echo)
     lab = prepare.lab(stack)
     if undo and (is_own_program() or app in lab.configured.program_stacks):
+        if keep_data:
+            raise OperationError(
+                f"{app} is a Stack of your program, without a lock file. To go back with today's "
+                f"data, take the edit of its files back, and run `{hint('up')}`"
+            )
         with running_lab.exclusively(lab, echo):
             undoing.undo_in_program(
-                running_lab.RunningStack(lab=lab, stack=app, echo=echo), yes=yes
+                running_lab.RunningStack(lab=lab, stack=app, echo=echo), yes=yes, service=service
             )
         return 0
     prepare.deployment(lab.stack)
@@ -67,9 +87,10 @@ def run(
         try:
             if keep:
                 keep_installed(opened)
+            elif undo:
+                undoing.undo(opened, yes=yes, service=service, keeps_data=keep_data)
             else:
-                act = undoing.undo if undo else update.update
-                act(opened, yes=yes)
+                update.update(opened, yes=yes)
         finally:
             amending.correct_held_back(lab)
     return 0

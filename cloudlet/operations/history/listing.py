@@ -113,10 +113,10 @@ def steps_back(history: History, entry: str) -> Iterator[str]:
     }
     for name in sorted(newer):
         yield (
-            f"{name} has got a different image since. If that may have migrated its data, `up` "
-            f"holds {name} back, and names the label with which a commit accepts that. "
-            f"`{hint('update', app=name, undo=True)}` takes its last update back with the data, "
-            "even an automatic one."
+            f"{name} has got a different image since. If that is a newer tag, and may have "
+            f"migrated its data, `up` holds {name} back, and names the label with which a commit "
+            f"accepts that. Without git, `{hint('update', app=name, undo=True)}` takes its last "
+            "update or build back, with the data of that moment."
         )
 
 

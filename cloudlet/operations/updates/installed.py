@@ -9,9 +9,11 @@ from components.images.versions import image_lock
 from components.images.versions.image_lock import Locked
 from components.images.versions.update_record import Stage, Update, Versions
 from components.storage.downgrades import downgrade_inputs, image_records
-from components.storage.downgrades.image_history import ImageRecord, is_same_image
+from components.storage.downgrades.image_history import OTHER_DATA, ImageRecord, is_same_image
 from components.storage.downgrades.version_model import VersionVerdict
-from components.storage.updates import data, steps
+from components.storage.updates import data, folders, steps
+from components.storage.updates.coverage import Coverage
+from components.storage.volumes.scan_model import MOVED
 
 from . import renames, versions
 from .running_lab import RunningLab, RunningStack
@@ -54,7 +56,8 @@ def check(app: RunningLab, images: Mapping[str, str]) -> VersionVerdict:
 
 
 def pinnable(app: RunningLab, update: Update) -> Update:
-    """Returns the update of a journal with only the versions that a lock file can have."""
+    """Returns the update of a journal with only the versions that a lock file can have. That has a
+    build only after an undo."""
     last = app.own_lock().last_update
     if last and last.began == update.began:
         update = replace(update, rebuilt=last.rebuilt, pages=last.pages, serving=last.serving)
@@ -65,33 +68,36 @@ def pinnable(app: RunningLab, update: Update) -> Update:
         return {
             name: versions.locked(version.reference(), known)
             for name, version in side.items()
-            if version.digest and (name not in built or name in update.rebuilt)
+            if version.digest and (update.is_undo or name not in built or name in update.rebuilt)
         }
 
     return replace(update, old=pins(update.old), new=pins(update.new))
 
 
-def last_update_of(app: RunningLab) -> Update | None:
-    """Returns the stack's last update that has not been undone. The lock file has only those of the
-    command `update`, and may be older than the lab."""
-    images, stack_lock = in_files(app), app.own_lock()
-    known, volumes = stack_lock.last_update, downgrade_inputs.pinned_data(app.spec)
+def last_update_of(app: RunningLab, only: str = "") -> Update | None:
+    """Returns the last update of the stack, or of its service ``only``, that has not been undone.
+    The lock file has only those of the command `update`, and may be older than the lab."""
+    running = {name: service.image for name, service in app.services().items()}
+    built = {f"{app.stack}_{key}" for key, service in app.spec.services.items() if service.build}
+    images = in_files(app) | {name: running[name] for name in built & running.keys()}
+    stack_lock, volumes = app.own_lock(), Coverage.of(app.spec).volumes
+    known = stack_lock.last_update
+    known = known if known and only in ("", *known.changed) else None
     others = (spec for name, spec in app.specs.items() if name != app.stack)
     shared = {
         mount.source for spec in others for one in spec.services.values() for mount in one.mounts
     }
-    update = on_phones(app, images, volumes, shared)
-    if update is None:
+    update = on_phones(app, images, volumes, shared, only)
+    if update is None and running.keys() - images:
         # A revert may have given the services their names from before the update.
-        running = {name: service.image for name, service in app.services().items()}
-        update = on_phones(app, running, volumes, shared) if running.keys() - images else None
-        images = running
+        update, images = on_phones(app, running, volumes, shared, only), running
     if update is None or (known and known.began >= update.began):
         return known
     # After an undo, the history ends with the previous update. A repeated command must not undo
     # that one, too, unless the files ask for its old version.
     is_wanted = all(is_same_image(images[key], new.reference()) for key, new in update.new.items())
-    return known if stack_lock.undone > update.began and is_wanted else update
+    is_repeated = stack_lock.undone > update.began and only in ("", *stack_lock.failed)
+    return known if is_repeated and is_wanted else update
 
 
 def on_phones(
@@ -99,14 +105,17 @@ def on_phones(
     images: Mapping[str, str],
     volumes: Collection[str],
     shared: Collection[str] = (),
+    only: str = "",
 ) -> Update | None:
-    """Reconstructs the last update of the services that have ``images``, from the image histories
-    of their ``volumes``. A release up to 0.10.0 has made no backup of the ``shared`` ones."""
+    """Reconstructs the last update of the services that have ``images``, or of the one ``only``,
+    from the image histories of their ``volumes`` and bind mounts. A release up to 0.10.0 has made
+    no backup of the ``shared`` volumes."""
     with app.manager() as manager:
         view = image_records.view_of(manager)
-    states = image_records.LabRecords(app.lab.hosts, view).volumes(volumes)
+    other = OTHER_DATA + app.stack
+    states = image_records.LabRecords(app.lab.hosts, view).volumes([*volumes, other])
     records = {volume: state.record for volume, state in states.items()}
-    if (update := last_update(records, images)) is None:
+    if (update := last_update(records, images, only)) is None:
         return None
     places = data.locate(app.lab.hosts, app.manager, volumes)
     copies = {
@@ -123,11 +132,27 @@ def on_phones(
         renamed = {*renames.origins(then, images).values()}
         old = {name: version for name, version in old.items() if name not in renamed}
         old |= renames.followed(then, images).old
-    backed_up = {*copies, *(volume for volume in update.volumes if volume not in shared)}
+    if other in update.volumes:
+        copies |= _folder_copies(app, update.began)
+    backed_up = {*copies, *({*update.volumes} - {*shared, other})}
+    if other in update.volumes and not backed_up:
+        return None
     return replace(update, old=old, volumes=sorted(backed_up), copies=copies)
 
 
-def last_update(records: Mapping[str, ImageRecord], services: Collection[str]) -> Update | None:
+def _folder_copies(app: RunningStack, began: int) -> dict[str, str]:
+    """Returns the phone of each bind mount that has a backup from this time."""
+    return {
+        name: copy.phone
+        for copy in data.kept_copies(app.lab.hosts)
+        if folders.is_folder(name := copy.name.partition(MOVED)[0])
+        if (copy.stack, copy.name) == (app.stack, steps.copy_name(name, began))
+    }
+
+
+def last_update(
+    records: Mapping[str, ImageRecord], services: Collection[str], only: str = ""
+) -> Update | None:
     """Reconstructs these services' last update from the volumes' image history. Does no I/O."""
     histories = [
         (volume, name, record[name].runs)
@@ -135,7 +160,8 @@ def last_update(records: Mapping[str, ImageRecord], services: Collection[str]) -
         for name in services
         if name in record
     ]
-    began = max((run.update for _, _, runs in histories for run in runs), default=0)
+    times = (run.update for _, name, runs in histories if only in ("", name) for run in runs)
+    began = max(times, default=0)
     if not began:
         return None
     old, new, volumes = dict[str, Locked](), dict[str, Locked](), set[str]()

@@ -50,8 +50,8 @@ def failed(
         if ROLLED_BACK_LABEL in labels:
             stack = labels.get(NAMESPACE_LABEL, "")
             messages[stack] = (
-                f"the last update of {stack} was rolled back; write the old tags into its files, "
-                f"or correct them, and run `{hint('up')}`"
+                f"the last update of {stack} was rolled back; take the edit of its files back, "
+                f"or correct it, and run `{hint('up')}`"
             )
     if held_back is None:
         locks = {stack: lock for stack, lock in _stack_locks(lab).items() if not lock.update}

@@ -15,7 +15,8 @@ from components.images.versions.update_record import Update
 from components.project.hints import hint
 from components.storage.downgrades import image_records
 from components.storage.downgrades.image_history import contrast, is_same_image
-from components.storage.updates import data, services
+from components.storage.updates import data, folders, services
+from components.storage.updates.coverage import Coverage
 from components.storage.volumes import advice
 from components.storage.volumes.decision import decide
 
@@ -57,7 +58,8 @@ def with_present_names(app: RunningLab, update: Update) -> Update:
     origins, followed = renames.origins(update, images), renames.followed(update, images)
     written = {f"{app.stack}_{key}": service for key, service in app.spec.services.items()}
     lost = {name for name in update.old if update.old[name] != update.new.get(name)}
-    lost -= {*origins.values(), *update.rebuilt}
+    builds = _own_builds(app, update)
+    lost -= {*origins.values(), *update.rebuilt, *builds}
     heirs = images.keys() - origins.keys()
     if not update.new:
         # A backup does not say which of its services have changed the data since.
@@ -79,7 +81,20 @@ def with_present_names(app: RunningLab, update: Update) -> Update:
         )
     # The lock file has only the times of builds, but the services need their images.
     rebuilt = {name: old for name, old in update.old.items() if name in update.rebuilt}
-    return replace(followed, old={**rebuilt, **followed.old})
+    old = {**rebuilt, **{name: update.old[name] for name in builds}, **followed.old}
+    new = {**{name: update.new[name] for name in builds if name in update.new}, **followed.new}
+    return replace(followed, old=old, new=new)
+
+
+def _own_builds(app: RunningLab, update: Update) -> list[str]:
+    """Returns the services whose old image is a build that `up` has made for them."""
+    running = app.services()
+    return [
+        name
+        for key, service in app.spec.services.items()
+        if service.build and (name := f"{app.stack}_{key}") in update.old.keys() - update.rebuilt
+        if name in running and is_same_application(running[name].image, update.old[name].image)
+    ]
 
 
 def check_users(app: RunningStack, update: Update) -> None:
@@ -124,7 +139,7 @@ def check_users(app: RunningStack, update: Update) -> None:
 
 def check_volumes(app: RunningLab, update: Update) -> None:
     """Raises OperationError if the stack's volumes have changed so that a rollback is unsafe."""
-    written = written_data(app.stack, app.specs)[0]
+    written = {*written_data(app.stack, app.specs)[0]} & {*Coverage.of(app.spec).volumes}
     if change := changed_volumes(app.spec, update, written, installed.in_files(app)):
         raise OperationError(
             f"{change}, so the old version would not get its old data. First write the images and "
@@ -137,7 +152,7 @@ def changed_volumes(
 ) -> str:
     """Describes the compose file edit that prevents the rollback, or returns "". Does no I/O."""
     mounted = {mount.source for service in spec.services.values() for mount in service.mounts}
-    if left := sorted({*update.volumes} - mounted):
+    if left := sorted({*_named_volumes(update)} - mounted):
         return f"{spec.name} has left {', '.join(left)} since its update"
     for key, service in spec.services.items():
         name = f"{spec.name}_{key}"
@@ -152,12 +167,23 @@ def changed_volumes(
     return ""
 
 
+def _named_volumes(update: Update) -> list[str]:
+    return [name for name in update.volumes if not folders.is_folder(name)]
+
+
+def uncopied_data(app: RunningLab, update: Update) -> set[str]:
+    """Returns the volumes and host paths that the stack may write, and that a rollback leaves."""
+    own, others = written_data(app.stack, app.specs)
+    has_folders = any(map(folders.is_folder, update.volumes))
+    copied = [folder.path for folder in Coverage.of(app.spec).folders] if has_folders else []
+    return {*own, *others} - {*update.volumes, *copied}
+
+
 def question(app: RunningStack, last: Update, written: Collection[str]) -> str:
     """Returns the prompt that lists what a rollback changes, and which ``written`` data stays."""
     day = datetime.fromtimestamp(last.began).astimezone().strftime("%Y-%m-%d %H:%M")
-    lines = [
-        f"This rolls {app.stack} back to {day}, {format_duration(app.now() - last.began)} ago:"
-    ]
+    ago = format_duration(max(app.now() - last.began, 0))
+    lines = [f"This rolls {app.stack} back to {day}, {ago} ago:"]
     for name, old in last.old.items():
         if name in last.new and last.new[name] != old and name not in last.rebuilt:
             offer = Offer(service=name, runs=last.new[name].reference(), target=old.reference())
@@ -166,9 +192,12 @@ def question(app: RunningStack, last: Update, written: Collection[str]) -> str:
         f"- {name}: its earlier build, unless you have edited its files" for name in last.rebuilt
     ]
     if last.volumes:
-        scan = homes.find_homes(app.lab, measured=last.volumes).scan
+        named = _named_volumes(last)
+        scan = homes.find_homes(app.lab, measured=named).scan
         lines.append(f"All writes since then are set aside, and {app.stack} no longer sees them:")
-        for volume in last.volumes:
+        if len(named) < len(last.volumes):
+            lines.append("- the files of its bind mounts")
+        for volume in named:
             best = decide(volume, scan).best
             lines.append(f"- {volume}: {advice.describe(best) if best else 'its present data'}")
         with app.manager() as manager:

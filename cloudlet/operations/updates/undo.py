@@ -7,32 +7,41 @@ from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.prompts import confirm
 from components.base.errors import CloudletError
+from components.images.versions.lock_file import StackLock
 from components.images.versions.update_record import Stage, Update
 from components.project.hints import hint
 from components.project.own_program import is_in_code
+from components.storage.downgrades import downgrade_inputs
 from components.storage.downgrades.image_history import is_same_image
 from components.storage.downgrades.version_model import Downgrade
-from components.storage.updates import data, steps
+from components.storage.updates import coverage, data, steps
 from components.storage.updates.steps import Rollback
 from components.storage.updates.swarm_lab import SwarmLab, describe, stays_stopped
 
-from . import installed, journals, rollback, versions
+from . import earlier_builds, installed, journals, previous, rollback, versions
 from .running_lab import RunningLab, RunningStack
 
 
-def undo(app: RunningLab, *, yes: bool) -> None:
-    """Rolls back the stack's unfinished or last update, after confirmation.
+def undo(app: RunningLab, *, yes: bool, service: str = "", keeps_data: bool = False) -> None:
+    """Rolls back the unfinished or last update of the stack, or that of one ``service``, after
+    confirmation. With ``keeps_data``, only the images go back.
 
     Raises:
         OperationError, PhoneError: the old version does not run.
     """
+    only = _swarm_name(app, service)
     in_lock = journals.move_out_of_lock(app)
     lab = journals.pending(app)
-    last = installed.pinnable(app, lab.journal.update) if lab else in_lock
-    if (last := last or installed.last_update_of(app)) is None:
-        raise OperationError(f"{app.stack} has no update to undo; {_restore_advice(app.stack)}")
+    last = installed.pinnable(app, replace(lab.journal.update, is_undo=True)) if lab else in_lock
+    if last and (only or keeps_data):
+        raise OperationError(f"the update of {app.stack} has not ended; `{hint('up')}` ends it")
+    if last is None:
+        last, keeps_data = _choose(app, only, keeps_data=keeps_data)
     _check_old_version(app.stack, last)
     last = replace(rollback.with_present_names(app, last), is_undo=True)
+    if keeps_data:
+        _return_images(app, last, yes=yes)
+        return
     if last.stage is Stage.DONE and _is_rolled_back(app, last):
         app.echo(f"the last update of {app.stack} has been rolled back already")
         last = replace(last, volumes=())
@@ -42,21 +51,96 @@ def undo(app: RunningLab, *, yes: bool) -> None:
         rollback.check_users(app, last)
         if last.stage is Stage.DONE:
             last = from_what_runs(app, last)
-        uncopied = rollback.written_data(app.stack, app.specs)
-        confirm(rollback.question(app, last, {*uncopied[0], *uncopied[1]}), yes=yes)
+        lines = [rollback.question(app, last, rollback.uncopied_data(app, last))]
+        if last.stage is Stage.DONE and last.volumes:
+            keep = hint("update", app=app.stack, undo=True, service=service, keep_data=True)
+            lines.append(f"To go back with today's data instead, run `{keep}`.")
+        confirm("\n".join(lines), yes=yes)
     app.echo(go_back(app, last, lab))
 
 
-def undo_in_program(app: RunningStack, *, yes: bool) -> None:
+def _swarm_name(app: RunningLab, service: str) -> str:
+    key = service if service in app.spec.services else service.removeprefix(f"{app.stack}_")
+    if service and key not in app.spec.services:
+        known = ", ".join(app.spec.services)
+        raise OperationError(f"{app.stack} has no service {service!r}; it has {known}")
+    return f"{app.stack}_{key}" if service else ""
+
+
+def _choose(app: RunningLab, only: str, *, keeps_data: bool) -> tuple[Update, bool]:
+    """Returns the update to undo, and whether its data stays. Raises OperationError."""
+    last = installed.last_update_of(app, only)
+    with app.manager() as manager:
+        change = previous.last_change(
+            manager.get("/services"), app.stack, only, app.own_lock().failed
+        )
+    if change and (last is None or _is_later(change, last)):
+        services = app.spec.services.items()
+        is_harmless = not downgrade_inputs.has_data(app.spec) or all(
+            coverage.is_sidecar(one) for key, one in services if f"{app.stack}_{key}" in change.new
+        )
+        if keeps_data or is_harmless:
+            return change, True
+    if last:
+        return last, keeps_data
+    if change:
+        keep = hint("update", app=app.stack, undo=True, service=only, keep_data=True)
+        raise OperationError(
+            f"{app.stack} has no backup from before its last update; nothing was done. `{keep}` "
+            f"starts the old version on today's data. {_restore_advice(app.stack)}"
+        )
+    edit = f"To go back, take the edit of its files back, and run `{hint('up')}`"
+    data_advice = f". {_restore_advice(app.stack)}" if downgrade_inputs.has_data(app.spec) else ""
+    raise OperationError(f"{only or app.stack} has no update to undo. {edit}{data_advice}")
+
+
+def _is_later(change: Update, update: Update) -> bool:
+    """Returns whether a change of images has followed the update, and is not a part of it."""
+    is_part = any(
+        new.digest == change.new[n].digest for n, new in update.new.items() if n in change.new
+    )
+    return change.began > update.began and not is_part
+
+
+def _return_images(app: RunningLab, update: Update, *, yes: bool) -> None:
+    """Deploys the update's old images on the present data, which `up` backs up first. The update
+    can then still be undone with its data."""
+    old = {name: update.old[name] for name in update.changed or update.old if name in update.old}
+    back = from_what_runs(app, replace(update, old=old, volumes=()))
+    confirm(rollback.question(app, back, rollback.uncopied_data(app, back)), yes=yes)
+    before = app.own_lock()
+    lock.name_in_lab(app.lab.stack, app.lab.configured, app.echo)
+    pinned = _with_old_versions(app, before, steps.undoing(back, app.now()))
+    last = replace(update, is_undo=False) if update.volumes else pinned.last_update
+    app.save(replace(pinned, last_update=last))
+    app.allow_start()
+    app.up(undoes=True)
+    images = {name: service.image for name, service in app.services().items()}
+    if not all(is_same_image(images.get(name, ""), one.reference()) for name, one in old.items()):
+        app.save(before)
+        undo_all = hint("update", app=app.stack, undo=True)
+        advice = f". `{undo_all}` gives it its old data" if update.volumes else ""
+        raise OperationError(
+            f"the old version of {app.stack} does not run, for the reason above{advice}"
+        )
+    app.echo(f"{describe(app.stack, Rollback(update=back))}. Commit {app.lock_name}")
+
+
+def _with_old_versions(app: RunningLab, stack_lock: StackLock, undoing: Update) -> StackLock:
+    return earlier_builds.pinned(app, stack_lock.rolled_back(app.spec, undoing), undoing)
+
+
+def undo_in_program(app: RunningStack, *, yes: bool, service: str = "") -> None:
     """Works like :func:`undo` for a Stack of the user's program, which has no lock file."""
     if lab := journals.pending(app):
         last = replace(lab.journal.update, is_undo=True)
     else:
         running = app.services()
-        images = {name: service.image for name, service in running.items()}
-        volumes = {volume for service in running.values() for volume in service.volumes}
-        if (last := installed.on_phones(app, images, volumes)) is None:
-            raise OperationError(f"{app.stack} has no update to undo")
+        images = {name: one.image for name, one in running.items()}
+        volumes = {volume for one in running.values() for volume in one.volumes}
+        only = service if service in ("", *images) else f"{app.stack}_{service}"
+        if (last := installed.on_phones(app, images, volumes, only=only)) is None:
+            raise OperationError(f"{only or app.stack} has no update to undo")
         _check_old_version(app.stack, last)
         last = from_what_runs(app, replace(last, is_undo=True))
     if last.stage in (Stage.TRYING, Stage.DONE):
@@ -66,7 +150,7 @@ def undo_in_program(app: RunningStack, *, yes: bool) -> None:
     ended = _roll_back(lab or journals.for_undo(app, last), last)
     if ended.fault or not ended.is_done:
         raise OperationError(describe(app.stack, ended))
-    for name in (name for name, service in app.services().items() if service.is_stopped):
+    for name in (name for name, one in app.services().items() if one.is_stopped):
         app.echo(stays_stopped(name))
     app.echo(
         f"{describe(app.stack, ended)}. Write that into the Stack's files, or the next "
@@ -113,7 +197,7 @@ def go_back(app: RunningLab, update: Update, lab: SwarmLab | None = None) -> str
         lab = lab or journals.for_undo(app, update)
         # With a journal, the next `up` ends the rollback, and then finds the old versions pinned.
         lab.record(undoing)
-        app.save(before.rolled_back(app.spec, undoing))
+        app.save(_with_old_versions(app, before, undoing))
         ended = _roll_back(lab, undoing)
         if not ended.is_done:
             app.save(before)
@@ -122,7 +206,7 @@ def go_back(app: RunningLab, update: Update, lab: SwarmLab | None = None) -> str
             # `up` would install the new version again.
             return f"{describe(app.stack, ended)}. Write its old tags, and run `{hint('up')}`"
     else:
-        app.save(before.rolled_back(app.spec, undoing))
+        app.save(_with_old_versions(app, before, undoing))
     app.allow_start()
     is_deployed = app.up(undoes=True)
     if not is_deployed and ended.fault:
@@ -191,4 +275,7 @@ def _restore_advice(stack: str) -> str:
     restore = hint("restore", file="<file>", volumes=stack, images=True)
     if is_in_code(stack):
         restore = hint("restore", file="<file>", volumes=stack)
-    return f"`{restore}` restores a backup"
+    return (
+        f"`{hint('restore', list=True)}` lists the scheduled backups, and `{restore}` restores a "
+        "backup file"
+    )

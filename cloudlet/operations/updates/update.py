@@ -12,11 +12,21 @@ from components.images.versions.update_record import Stage, Update, Versions
 from components.placement.constraints import Node
 from components.project.hints import hint
 from components.services.specs import updating
-from components.storage.downgrades import downgrade_inputs
 from components.storage.updates import data, interrupted
+from components.storage.updates.coverage import Coverage
 from components.storage.updates.swarm_lab import SwarmLab
 
-from . import installed, journals, outages, pages, rebuilding, rollback, undo, versions
+from . import (
+    earlier_builds,
+    installed,
+    journals,
+    outages,
+    pages,
+    rebuilding,
+    rollback,
+    undo,
+    versions,
+)
 from .installing import how_to_hold, install
 from .listing import place_of_tags, remarks
 from .running_lab import RunningLab
@@ -40,6 +50,8 @@ def update(app: RunningLab, *, yes: bool) -> None:
     if lab:
         # The files name a different version by now, which gets an update of its own.
         interrupted.settle(app.site, app.stack)
+    if not app.is_unattended and earlier_builds.try_again(app):
+        return
     if prepared := _prepare(app, yes=yes):
         install(app, prepared, prepared.began)
 
@@ -96,7 +108,7 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
         if offer.changes
     }
     _check_processors(app, nodes, changing)
-    homes = data.locate(lab.hosts, app.manager, downgrade_inputs.pinned_data(app.spec)).homes
+    homes = data.find(lab.hosts, app.manager, Coverage.of(app.spec)).homes
     _confirm_risks(app, offers, yes=yes)
 
     with_image_check = app.pull(changing)
@@ -201,25 +213,13 @@ def _offer_lines(app: RunningLab, offers: Sequence[Offer]) -> list[str]:
 
 
 def _confirm_risks(app: RunningLab, offers: Sequence[Offer], *, yes: bool) -> None:
-    """Asks if an image that the user has not written may be a new major version, or would meet
-    data that has no backup."""
+    """Asks if an image that the user has not written may be a new major version."""
     lines = [
         f"The tag of {offer.target.partition('@')[0]} has no number, so this may be a new major "
         "version."
         for offer in offers
         if offer.may_cross_major
     ]
-    written = {name for names in rollback.written_data(app.stack, app.specs) for name in names}
-    if uncopied := sorted(written - {*downgrade_inputs.pinned_data(app.spec)}):
-        line = (
-            f"cloudlet backs up only volumes that have one primary phone, so not "
-            f"{', '.join(uncopied)}. After a rollback, the old version gets that data as "
-            "the new version has left it."
-        )
-        if any(offer.changes and not offer.is_asked for offer in offers):
-            lines.append(line)
-        else:
-            app.echo(line)
     if lines:
         app.confirm("\n".join(dict.fromkeys(lines)), yes=yes)
 

@@ -78,6 +78,8 @@ class Context:
     """When `update` last gave the image a fresh base, by the lock file."""
     source: BuildSource | None = None
     """Where the image comes from, if the stack has ``buildsFrom``."""
+    pinned: str = ""
+    """The earlier build that runs in place of these files, by the lock file."""
     lacking: str = ""
     """Names a path of which the git clone lacks the content, with the remedy."""
 

@@ -28,13 +28,16 @@ from components.dynamic import (
     for_saved_plan,
     plan_words,
     reporting_phone_errors,
+    targeting,
 )
 from components.dynamic.props import PREVIEW
 from components.images.registry import Registry
+from components.images.versions.tag_versions import tag_of
 from components.project import run_options
 from components.project.plan_data import PLANNED_TAG
 from components.pulumi_compat import recorded_inputs
 from components.remote.ssh import PhoneError
+from components.state.stacks import DeployedService
 
 from . import file_list, promoting
 from .build_context import Context
@@ -46,6 +49,7 @@ from .pushing import (
     existing_build,
     new_name,
     open_registry,
+    pinned_build,
     rebuilt_at,
 )
 
@@ -72,11 +76,16 @@ class BuiltImageProvider(Provider):
         inputs = for_saved_plan(news)
         # A preview's copy of a commit is no git repository.
         is_named = plan_words.is_for_plan() and not run_options.current().copy_root
-        if is_named and (known := _with_platforms(news, _olds)):
+        if pinned := is_named and news.get("pinned"):
+            inputs[PLANNED_TAG] = tag_of(pinned)
+        elif is_named and (known := _with_platforms(news, _olds)):
             inputs[PLANNED_TAG] = new_name(promoting.as_source(known)).tag
         return CheckResult(inputs, [])
 
     def diff(self, _id: str, _olds: _Outputs, _news: BuildProps) -> DiffResult:
+        if _olds.get("pinned") or _news.get("pinned"):
+            changed = changed_keys(_olds, _news, ("pinned", "repository", "storage", "place"))
+            return DiffResult(changes=any(not isinstance(_news.get(k), Unknown) for k in changed))
         changed = changed_keys(_olds, _news, self.updates)
         if "former" not in _olds and _olds["digest"] in _news.get("former", ()):
             changed = [key for key in changed if key != "digest"]
@@ -89,21 +98,29 @@ class BuiltImageProvider(Provider):
         return DiffResult(changes=changes)
 
     def create(self, props: BuildProps) -> CreateResult:
+        if props.get("pinned"):
+            return CreateResult(props["repository"], pinned_build(props, []))
         return CreateResult(
             props["repository"], existing_build(props, []) or _obtain(props, [], is_release=False)
         )
 
     def update(self, _id: str, _olds: _Outputs, _news: BuildProps) -> UpdateResult:
-        before = [_olds["tag"], *_olds["earlier"]][:_KEPT_BUILDS]
-        # `update` has pushed its build already, and its rollback needs the very image that ran.
-        existing = rebuilt_at(_olds) != rebuilt_at(_news) and existing_build(_news, before)
+        before = _tags_to_keep(_olds)
+        files = {**_olds.get("earlier_files", {}), _olds["tag"]: _last_files(_olds)}
+        earlier_files = {tag: files[tag] for tag in before if files.get(tag)}
+        if pinned := _news.get("pinned"):
+            lists = {"files": files.get(tag_of(pinned), ""), "earlier_files": earlier_files}
+            return UpdateResult(pinned_build(_news, before) | lists)
+        # `update` has pushed its build already, and a rollback or a revert needs the very image
+        # that ran.
+        is_opened = _news.get("unreadable", 0) < _olds.get("unreadable", 0)
+        is_promoted = "source" in _news and rebuilt_at(_olds) == rebuilt_at(_news)
+        existing = not (is_opened or is_promoted) and existing_build(_news, before)
         if not existing and rebuilt_at(_news) < rebuilt_at(_olds):
             echo(
                 f"warning: {_news['stack']}: {_news['service']}: the registry has no build of "
                 "these files from before the update, so the new one may keep the newer base image"
             )
-        files = {**_olds.get("earlier_files", {}), _olds["tag"]: _last_files(_olds)}
-        earlier_files = {tag: files[tag] for tag in before if files.get(tag)}
         # A refresh may have overwritten the digest in the outputs.
         last = recorded_inputs().get("digest", _olds["digest"])
         is_release = last not in (_news["digest"], *_news.get("former", ()))
@@ -136,6 +153,17 @@ def _obtain(props: BuildProps, earlier: list[str], *, is_release: bool) -> dict[
             raise PhoneError(promoting.refusal(props))
         echo(f"warning: {promoting.lack(props)}, so {props['stack']} builds them itself")
     return build_and_push(props, earlier)
+
+
+def _tags_to_keep(olds: _Outputs) -> list[str]:
+    """Returns the tags of the last builds that have run. One that has failed does not count, or a
+    few tries of a fix would delete the build that an undo needs."""
+    users = olds.get("users", ())
+    services = DeployedService.all(targeting.state())
+    deployed = {tag_of(one.image) for one in services if one.name in users and one.image}
+    last = [] if deployed - {olds["tag"]} else [olds["tag"]]
+    kept = [*dict.fromkeys([*last, *olds["earlier"]])][:_KEPT_BUILDS]
+    return [*kept, *sorted(deployed - {*kept})]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -184,6 +212,7 @@ class BuiltImage(Resource, module="cloudlet", name="BuiltImage"):
             "phone": args.registry.phone,
             "storage": args.registry.storage,
             PREVIEW: pulumi.runtime.is_dry_run(),
+            **({"pinned": args.context.pinned} if args.context.pinned else {}),
             "reference": None,
             "tag": None,
             "earlier": None,

@@ -20,6 +20,7 @@ from components.images.registry import collect_garbage, place_of
 from components.images.registry_api import RegistryApi
 from components.images.registry_container import CONTAINER
 from components.images.registry_place import PlaceProps, unreachable_hint
+from components.images.versions.tag_versions import tag_of
 from components.project.hints import hint
 from components.project.program_terms import setting_name
 from components.remote.ssh import Host, PhoneError, Session, UnreachableError, connect
@@ -72,6 +73,8 @@ class StoredProps(TypedDict):
     pull: NotRequired[bool]
     no_cache: NotRequired[bool]
     source: NotRequired[SourceProps]
+    pinned: NotRequired[str]
+    users: NotRequired[list[str]]
 
 
 class BuildProps(StoredProps):
@@ -94,6 +97,20 @@ def existing_build(props: BuildProps, earlier: list[str]) -> dict[str, Any] | No
     with open_registry(props) as (_, api):
         tag, digest = find(api, props)
     return outputs(props, tag, digest, earlier) if digest else None
+
+
+def pinned_build(props: BuildProps, earlier: list[str]) -> dict[str, Any]:
+    """Returns the resource's outputs for the build that an undo has pinned. Raises PhoneError."""
+    image = props.get("pinned", "")
+    with open_registry(props) as (_, api):
+        digest = api.digest(props["repository"], image.partition("@")[2])
+    if not digest:
+        raise PhoneError(
+            f"{props['stack']}: the registry no longer has the build of {props['service']} to "
+            "which it was rolled back. Take the edit of its code back, as with `git revert`, or "
+            "delete the stack's `builds` in the lock file to deploy that code again"
+        )
+    return outputs(props, tag_of(image), digest, earlier)
 
 
 def find(api: RegistryApi, props: StoredProps) -> tuple[str, str]:

@@ -1,17 +1,35 @@
 """Parses and serializes the image lock file, with lab-wide and per-stack versions. Does no I/O."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import asdict, dataclass, field, replace
 from typing import Any, Self
 
 from components.compose import StackSpec
-from components.compose.image_references import familiar
+from components.compose.image_references import familiar, is_reference
 from components.project.hints import hint
 lazy from components.images import lab_images
 
 from . import image_lock, tag_versions
 from .image_lock import STACKS, Lock, Locked
 from .update_record import Stage, Update, Versions
+
+_SOURCE_LENGTH = 12
+
+
+@dataclass(frozen=True, kw_only=True)
+class EarlierBuild:
+    """The ``image`` that runs after an undo, in place of the build of the files whose digest begins
+    with ``source``."""
+
+    image: str
+    source: str
+
+    @classmethod
+    def instead_of(cls, digest: str, image: str) -> Self:
+        return cls(image=image, source=digest[:_SOURCE_LENGTH])
+
+    def replaces(self, digest: str) -> bool:
+        return self.source == digest[:_SOURCE_LENGTH]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -21,7 +39,8 @@ class StackLock:
     ``undone`` is the start time of the last update that was undone at the user's request.
     ``rebuilt`` has, by service, the start time of the update that last rebuilt its image.
     ``failed`` has, by service, the version that was last rolled back, which no unattended run tries
-    again. ``is_held_back`` is set while such a run would otherwise install it."""
+    again. ``is_held_back`` is set while such a run would otherwise install it. ``builds`` has what
+    an undo has pinned, by the service that builds the image."""
 
     images: Lock = field(default_factory=dict[str, Locked])
     update: Update | None = None
@@ -30,6 +49,7 @@ class StackLock:
     rebuilt: Mapping[str, int] = frozendict()
     failed: Versions = field(default_factory=dict[str, Locked])
     is_held_back: bool = False
+    builds: Mapping[str, EarlierBuild] = field(default_factory=dict[str, EarlierBuild])
 
     @property
     def failed_images(self) -> str:
@@ -127,6 +147,7 @@ def write(file: LockFile) -> str:
             rebuilt={**lock.rebuilt},
             failed=image_lock.document(lock.failed),
             heldBack=lock.is_held_back,
+            builds={name: asdict(build) for name, build in sorted(lock.builds.items())},
         )
         for name, lock in sorted(file.stacks.items())
     }
@@ -191,7 +212,14 @@ def _stack_lock(written: dict[str, Any], source: str) -> StackLock:
         rebuilt=_rebuilt(written),
         failed=image_lock.entries(written.get("failed") or {}, source=source),
         is_held_back=bool(written.get("heldBack")),
+        builds={str(name): _build(**build) for name, build in written.get("builds", {}).items()},
     )
+
+
+def _build(image: str, source: object) -> EarlierBuild:
+    if "@" not in image or not is_reference(image):
+        raise ValueError(image)
+    return EarlierBuild(image=image, source=str(source))
 
 
 def _rebuilt(written: dict[str, Any]) -> dict[str, int]:

@@ -7,7 +7,9 @@ import re
 from collections.abc import Sequence
 from itertools import groupby
 
-from .tag_versions import Version
+from components.compose.image_references import untagged
+
+from .tag_versions import Version, parse, tag_of
 
 # A new minor version of these programs changes their data format or drops options.
 _MINOR_IS_SERIES = re.compile(
@@ -19,6 +21,7 @@ _NO_SKIPPING = re.compile(r"mongo(db)?|gitlab-[ce]e|rabbitmq|qdrant")
 # These enter version 8 through its first series. Later, only the last series of a major version has
 # long-term support: 5.7, 8.0, 8.4, 9.7.
 _FIRST_OF_8 = re.compile(r"mysql|percona")
+_POSTGRES = re.compile(r"postgres(ql)?")
 
 
 def length(repository: str, current: Version, others: Sequence[Version]) -> int:
@@ -31,10 +34,23 @@ def length(repository: str, current: Version, others: Sequence[Version]) -> int:
     # number is not the application's.
     has_patches = any(len(other.numbers) > 2 and other.numbers[0] == major for other in others)
     is_open = count == 2 and (has_patches or current.prefix[-1:].isalpha())
-    is_old_postgres = _matches(re.compile("postgres(ql)?"), repository) and major < 10
+    is_old_postgres = _matches(_POSTGRES, repository) and major < 10
     if is_open or is_old_postgres or major == 0 or current.begins_with_year:
         return min(count, 2)
     return min(count, 2) if _matches(_MINOR_IS_SERIES, repository) else 1
+
+
+def differ_in_patch(image: str, other: str) -> bool:
+    """Returns whether two tags of a program differ only in its patch number, as 1.24.3 and 1.24.4
+    do. A version that begins with 0 or a year promises nothing about its data."""
+    one, two = parse(tag_of(image)), parse(tag_of(other))
+    if not (one and two) or one.form != two.form or one.is_prerelease or two.is_prerelease:
+        return False
+    major = one.numbers[0]
+    if major == 0 or one.begins_with_year:
+        return False
+    size = 1 if _matches(_POSTGRES, untagged(image)) and major >= 10 else 2
+    return one.numbers[:size] == two.numbers[:size] and one.numbers != two.numbers
 
 
 def following(

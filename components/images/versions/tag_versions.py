@@ -140,7 +140,16 @@ def is_lower(image: str, other: str) -> bool:
         return False
     version, later = both
     is_same_kind = (version.prefix, version.is_date) == (later.prefix, later.is_date)
-    return (is_same_kind and later.is_above(version)) or is_newer(other, image)
+    is_below = later.is_above(version) or _has_lower_patch(version, later)
+    return (is_same_kind and is_below) or is_newer(other, image)
+
+
+def _has_lower_patch(version: Version, later: Version) -> bool:
+    """Compares tags such as ``2.4.1-p1`` and ``2.4.1-p2``. A letter may be a variant instead."""
+    rest, (_, letter, number) = _patch_level(version)
+    later_rest, (_, later_letter, later_number) = _patch_level(later)
+    is_same_release = (version.order, rest) == (later.order, later_rest)
+    return is_same_release and not (letter or later_letter) and number < later_number
 
 
 def last_patch(running: Version, versions: Iterable[Version]) -> Version | None:

@@ -74,6 +74,8 @@ class RolloutArgs:
     """See ``storage/updates/trial.py``."""
     backed_up: Sequence[str] = ()
     """For the plan: the volumes that are backed up before a new image of the stack starts."""
+    is_sidecar: bool = False
+    """Whether a new image of this service needs no such backup."""
     needs: Sequence[str] = ()
     """The services that this one depends on. Only a stack with such volumes restarts dependents."""
     storage: pulumi.Input[dict[str, Any]] | None = None
@@ -164,7 +166,7 @@ def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
     plain = {
         "job": args.job,
         "may_start_first": args.may_start_first,
-        "backed_up": list(args.backed_up),
+        "backed_up": [] if args.is_sidecar else list(args.backed_up),
         "needs": list(args.needs) if args.backed_up else [],
         "ports": list(args.ports.tcp),
         "udp_ports": list(args.ports.udp),

@@ -81,17 +81,21 @@ def data_messages(olds: Any, news: Any) -> Iterator[str]:
         yield f"{news['service']}: `up` sets aside and names each file that it replaces or removes"
     if "spec" in olds and has_spec(news) and run_options.current().command != "up":
         yield from data_warnings.for_change(olds["spec"], news["spec"], news.get("image_name", ""))
-    if begins_update(olds, news) and run_options.current().command != "up":
+    if not begins_update(olds, news) or run_options.current().command == "up":
+        return
+    data = ", ".join(news["backed_up"])
+    if "built" in news:
+        yield f"{news['service']}: for its new build, `up` first backs up {data}"
+    else:
         yield (
-            f"{news['service']}: for its new image, `up` pauses the stack and backs up "
-            f"{', '.join(news['backed_up'])}. If the new version fails, the old one returns with "
-            "that data"
+            f"{news['service']}: for its new image, `up` pauses the stack and backs up {data}. If "
+            "the new version fails, the old one returns with that data"
         )
 
 
 def begins_update(olds: Any, news: Any) -> bool:
-    """Returns whether a service's change makes `up` stop its stack for a pre-update backup."""
-    if "backed_up" not in news or "built" in news or not gets_new_image(olds, news):
+    """Returns whether a service's change makes `up` begin with a pre-update backup."""
+    if "backed_up" not in news or not gets_new_image(olds, news):
         return False
     return OWNER_STOPPED_LABEL not in news["spec"].get("Labels", ())
 
@@ -114,7 +118,9 @@ def follows_update(olds: Any, news: Any) -> bool:
     if not isinstance(news.get(TRIAL), Unknown) or plan_words.is_for_plan():
         return False
     follows = not shared(_InUpdate).isdisjoint(news.get("needs", ()))
-    if follows or begins_update(olds, news):
+    # A new build restarts only the services that wait for its completion.
+    has_followers = "built" not in news or news.get("until_done")
+    if follows or (has_followers and begins_update(olds, news)):
         shared(_InUpdate).add(news["service"])
     return follows
 

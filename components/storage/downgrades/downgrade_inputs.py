@@ -28,7 +28,7 @@ def has_data(spec: StackSpec) -> bool:
 
 
 def pinned_data(spec: StackSpec) -> list[str]:
-    """Returns the stack's written volumes that have a primary phone. An update backs these up."""
+    """Returns the stack's written volumes that have a primary phone."""
     written = {name for service in planned(spec, {}, StackLock()) for name in service.mounts}
     return sorted(name for name in written if not name.startswith(OTHER_DATA))
 

@@ -80,9 +80,13 @@ class History:
         so an accepted downgrade is reported only once. No image is listed twice in a row."""
         later = self.after(run.image, run.facts)
         kept = replace(self, runs=tuple(earlier for earlier in self.runs if earlier not in later))
-        if kept.ends_with(run.image):
-            return kept
-        return replace(self, runs=(*kept.runs, run)[-MAX_RUNS:])
+        return kept.followed_by(run)
+
+    def followed_by(self, run: ImageRun) -> Self:
+        """Works like :meth:`with_run`, but drops no image that is newer."""
+        if self.ends_with(run.image):
+            return self
+        return replace(self, runs=(*self.runs, run)[-MAX_RUNS:])
 
 
 # By the service's name in Swarm.

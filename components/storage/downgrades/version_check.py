@@ -17,8 +17,9 @@ from components.images.versions.release_order import (
     tag_numbers,
 )
 
-from . import abandoned
+from . import abandoned, sidecars
 from .image_history import (
+    OTHER_DATA,
     History,
     ImageOrigin,
     ImageRecord,
@@ -95,7 +96,9 @@ def check(
         # No image has migrated an empty volume.
         if not volume.is_empty:
             findings += _version_conflicts(change)
-            new_images += _new_images(change)
+            # Without a record, the stack may have had no bind mount or network storage so far.
+            has_used = bool(volume.record) or not name.startswith(OTHER_DATA)
+            new_images += _new_images(change, has_used=has_used)
         if volume.is_reachable:
             observed[name] = change.before
             admitted[name] = change.after
@@ -145,7 +148,9 @@ def _change_of(
 
 
 def _version_conflicts(change: _VolumeChange) -> Iterator[Finding]:
-    volume, changing, before = change.volume, change.changing, change.before
+    volume, before = change.volume, change.before
+    # Builds have no order: one of reverted files is as new as any other.
+    changing = [one for one in change.changing if not (one.is_built or one.is_sidecar)]
     yield from _downgrades(volume, changing, before, change.former_names)
     yield from _behind_peers(volume, changing, before, change.former_names)
     yield from _unordered(volume, changing, before, change.former_names)
@@ -153,9 +158,9 @@ def _version_conflicts(change: _VolumeChange) -> Iterator[Finding]:
     yield from _overtaken(volume, changing, before, staying)
 
 
-def _new_images(change: _VolumeChange) -> Iterator[NewImage]:
+def _new_images(change: _VolumeChange, *, has_used: bool) -> Iterator[NewImage]:
     for service in change.changing:
-        if service.is_built:
+        if service.is_sidecar:
             continue
         # A new service continues from those that have run its application on this data.
         names = change.former_names[service.service] or _peers(
@@ -163,12 +168,14 @@ def _new_images(change: _VolumeChange) -> Iterator[NewImage]:
         )
         histories = [change.before[name] for name in names if change.before[name].runs]
         if histories:
-            is_new = not any(history.ends_with(service.image) for history in histories)
+            is_new = not any(one.ends_with(_as_recorded(service, one)) for one in histories)
         else:
             # A different program, such as an upgrade tool, may rewrite the files that it mounts.
             used = [history for history in change.before.values() if history.runs]
             is_known = any(history.has(service.image) for history in used)
-            is_new = bool(used) and change.volume in service.mounts and not is_known
+            # The user's own code may be a migration of a database.
+            may_write = service.is_built or change.volume in service.mounts
+            is_new = has_used and bool(used) and may_write and not is_known
         if is_new:
             yield NewImage(service=service.service, volume=change.volume, image=service.image)
 
@@ -202,6 +209,9 @@ def older_than(
             service=service.service, image=service.image, facts=facts.get(service.image, NO_FACTS)
         )
         for service in users(volume, deployed)
+        if any(service.mounts.values())
+        or service.bound
+        or not sidecars.is_proxy_or_cache(service.image)
     ]
     declared = [service.service for service in deployed]
     former = {
@@ -273,6 +283,7 @@ def _downgrades(
     record: ImageRecord,
     former: Mapping[str, list[str]],
 ) -> Iterator[Downgrade]:
+    last_update = max((run.update for one in record.values() for run in one.runs), default=0)
     for service in planned:
         if later := _later(service, former[service.service], record, former):
             yield Downgrade(
@@ -280,7 +291,7 @@ def _downgrades(
                 volume=volume,
                 image=service.image,
                 later=later,
-                is_built=service.is_built,
+                has_later_update=0 < max(run.update for run in later) < last_update,
             )
 
 
@@ -314,7 +325,7 @@ def _later(
     return [
         run
         for name in names
-        for run in record[name].after(_as_recorded(service, record[name]), service.facts)
+        for run in record[name].after(service.image, service.facts)
         if name in last_names or run.image not in accepted
     ]
 
@@ -322,8 +333,8 @@ def _later(
 def _as_recorded(service: PlannedService, history: History) -> str:
     """Returns the service's image as the history has it. The tag of a built image is a hash of its
     source, and a second build of that source has a new digest."""
-    same = [run.image for run in history.runs if is_same_tag(run.image, service.image)]
-    return same[-1] if same and service.is_built else service.image
+    same = [run.image for run in history.runs[-1:] if is_same_tag(run.image, service.image)]
+    return same[0] if same and service.is_built else service.image
 
 
 def _peers(
@@ -350,7 +361,7 @@ def _unordered(
     record: ImageRecord,
     former: Mapping[str, list[str]],
 ) -> Iterator[Unordered]:
-    for service in (service for service in planned if not service.is_built):
+    for service in planned:
         names = former[service.service]
         if any(record[name].has(service.image) for name in names):
             continue
@@ -426,7 +437,9 @@ def _runs_with(service: PlannedService, history: History) -> tuple[ImageRun, ...
     run = ImageRun(
         image=service.image, origin=service.origin, update=service.update, facts=service.facts
     )
-    *earlier, last = history.with_run(replace(run, image=_as_recorded(service, history))).runs
+    recorded = replace(run, image=_as_recorded(service, history))
+    add = history.followed_by if service.is_built else history.with_run
+    *earlier, last = add(recorded).runs
     if service.replaces and not earlier:
         # The update is older than the record.
         earlier = [ImageRun(image=service.replaces)]

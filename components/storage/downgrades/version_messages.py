@@ -79,12 +79,22 @@ def refusal(stack: str, refused: Sequence[Risk], risks: Sequence[Risk]) -> str:
     return "\n".join([*describe(refused), *_next_steps(stack, refused, risks)])
 
 
-def no_backup(stack: str, reason: str, phrases: Iterable[str]) -> str:
-    """Returns the error message for a stack whose data cannot be backed up for its new images."""
-    return (
-        f"{stack} has a new image, but its data cannot be backed up first: {reason}\n"
-        f"- To start the new version anyway, with no rollback: {consent.how_to_write(phrases)}"
-    )
+def no_backup(stack: str, reason: str, once: Iterable[str], for_good: Iterable[str] = ()) -> str:
+    """Returns the error message for a stack whose data cannot be backed up for its new images. The
+    phrases ``once`` accept that for these images, and each of ``for_good`` for a part of the data.
+    """
+    lines = [f"{stack} has a new image, but its data cannot be backed up first: {reason}"]
+    if once := [*once]:
+        lines.append(
+            f"- To start the new version anyway, with no rollback: {consent.how_to_write(once)}"
+        )
+    if for_good := [*for_good]:
+        words = consent.how_to_write(for_good)
+        if once:
+            words = f'write "{", ".join(for_good)}" into that label instead'
+        only = "" if len(for_good) == 1 else ". What you do not name still gets its backup"
+        lines.append(f"- To do without a backup of that data in every update: {words}{only}")
+    return "\n".join(lines)
 
 
 def old_place(finding: Abandoned) -> str:
@@ -164,12 +174,14 @@ def _data_in(volumes: Iterable[str]) -> str:
 def _next_steps(stack: str, refused: Sequence[Risk], risks: Sequence[Risk]) -> Iterator[str]:
     downgrades = [finding for finding in refused if isinstance(finding, Downgrade)]
     # A service cannot go back from an image that only its peer has run.
-    newer_runs = [run for downgrade in downgrades if not downgrade.peer for run in downgrade.later]
+    own = [downgrade for downgrade in downgrades if not downgrade.peer]
+    newer_runs = [run for downgrade in own for run in downgrade.later]
     if any(run.origin is ImageOrigin.UPDATE for run in newer_runs) and not is_in_code(stack):
         yield "- If a follower or another admin has installed it, get their files: `git pull`"
-    yield from _ways_to_keep(stack, downgrades)
-    if newer_runs:
-        yield from _ways_to_go_back(stack, newer_runs)
+    if downgrades:
+        yield _way_to_keep(stack)
+    if own:
+        yield from _ways_to_go_back(stack, own)
     if any(isinstance(finding, Unverified) for finding in refused):
         yield f"- To see what is wrong with the volume's phone: `{hint('status')}`"
     what = "your files' version on the present data" if downgrades else "it"
@@ -179,19 +191,16 @@ def _next_steps(stack: str, refused: Sequence[Risk], risks: Sequence[Risk]) -> I
     )
 
 
-def _ways_to_keep(stack: str, downgrades: Sequence[Downgrade]) -> Iterator[str]:
-    if any(not downgrade.is_built for downgrade in downgrades):
-        if is_in_code(stack):
-            yield "- To keep the newer version: write its tag into the Stack's file"
-        else:
-            yield f"- To keep the newer version: `{hint('update', app=stack, keep=True)}`"
-    # The lock file has no built images.
-    for service in sorted({downgrade.service for downgrade in downgrades if downgrade.is_built}):
-        yield f"- To keep the newer version of {service}: write it as `image`, in place of `build`"
+def _way_to_keep(stack: str) -> str:
+    if is_in_code(stack):
+        return "- To keep the newer version: write its tag into the Stack's file"
+    return f"- To keep the newer version: `{hint('update', app=stack, keep=True)}`"
 
 
-def _ways_to_go_back(stack: str, newer_runs: Sequence[ImageRun]) -> Iterator[str]:
-    undo = hint("update", app=stack, undo=True)
+def _ways_to_go_back(stack: str, downgrades: Sequence[Downgrade]) -> Iterator[str]:
+    newer_runs = [run for downgrade in downgrades for run in downgrade.later]
+    service = next((one.service for one in downgrades if one.has_later_update), "")
+    undo = hint("update", app=stack, undo=True, service=service)
     if any(run.update for run in newer_runs):
         yield f"- To go back with the data from before the update: `{undo}`"
     elif is_in_code(stack):
@@ -202,7 +211,11 @@ def _ways_to_go_back(stack: str, newer_runs: Sequence[ImageRun]) -> Iterator[str
         )
     else:
         restore = hint("restore", file="<file>", volumes=stack, images=True)
-        yield f"- To go back with the data of a backup: `{restore}`"
+        listed = hint("restore", list=True)
+        yield (
+            f"- To go back with the data of a backup: `{restore}`. Without a file, `{listed}` "
+            "lists the scheduled backups"
+        )
     if any(run.origin is ImageOrigin.UNKNOWN for run in newer_runs) and not is_in_code(stack):
         # An older release recorded its updates only in the lock file.
         yield f"- To undo an update with its data: bring its lock file back, and run `{undo}`"

@@ -3,8 +3,10 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-from components.images.versions.release_order import NO_FACTS, ImageFacts
+from components.images.versions import series
+from components.images.versions.release_order import NO_FACTS, ImageFacts, is_same_application
 
+from . import sidecars
 from .image_history import History, ImageOrigin, ImageRecord, ImageRun
 
 # Stands for a bind mount's source, which may have a secret. No volume's name has a space.
@@ -31,6 +33,11 @@ class PlannedService:
     facts: ImageFacts = NO_FACTS
     repeated: Sequence[str] = ()
     """The volumes that the service mounts at several paths. ``mounts`` has only one of those."""
+
+    @property
+    def is_sidecar(self) -> bool:
+        """Whether no version of it can change the format of any data."""
+        return not (self.mounts or self.is_built) and sidecars.is_proxy_or_cache(self.image)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -67,20 +74,30 @@ class VolumeState:
 @dataclass(frozen=True, kw_only=True)
 class Downgrade:
     """A finding: ``image`` would start on data that newer images have used. ``later`` lists those
-    images, oldest first. ``peer`` is the service that ran them, if it is a different one."""
+    images, oldest first. ``peer`` is the service that ran them, if it is a different one.
+    ``has_later_update`` says that the stack has had a further update since theirs."""
 
     service: str
     volume: str
     image: str
     later: Sequence[ImageRun]
-    is_built: bool = False
     peer: str = ""
+    has_later_update: bool = False
 
     @property
     def is_unexpected(self) -> bool:
         """Whether a newer image was installed by `update` or by hand rather than from the compose
         files, so that the user may not know of that image."""
         return any(run.origin is not ImageOrigin.FILES for run in self.later)
+
+    @property
+    def is_worth_a_trial(self) -> bool:
+        """Whether the user's edit only goes back to an earlier patch, which reads the same data."""
+        return not self.is_unexpected and all(
+            is_same_application(self.image, run.image)
+            and series.differ_in_patch(self.image, run.image)
+            for run in self.later
+        )
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -154,7 +171,7 @@ class Unverified:
 
 @dataclass(frozen=True, kw_only=True)
 class NewImage:
-    """``image``, from a registry, would be the next on the data, and may migrate it."""
+    """``image`` would be the next on the data, and may migrate it."""
 
     service: str
     volume: str

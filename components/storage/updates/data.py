@@ -7,7 +7,6 @@ from dataclasses import dataclass, replace
 
 from components.base.polling import Deadline, poll
 from components.base.sizes import format_size
-from components.compose import StackSpec
 from components.images.versions.update_record import Update
 from components.placement.constraints import Node
 from components.project.hints import hint
@@ -15,7 +14,6 @@ from components.remote.engine_api import Engine
 from components.remote.parallel import query_reachable
 from components.remote.ssh import Host, PhoneError
 from components.services.specs.docker_spec import stack_of
-from components.storage.downgrades import downgrade_inputs
 from components.storage.failover import standby
 from components.storage.failover.program.lineage import Generation
 from components.storage.volumes import anonymous_volumes, in_swarm, inventory, on_phones, replacing
@@ -23,10 +21,11 @@ from components.storage.volumes.decision import DataState, decide
 from components.storage.volumes.replacing import SPARE_MB, VolumeReplacement
 from components.storage.volumes.scan_model import StoredHomes, VolumeScan
 
-from . import services
+from . import folders, services
+from .coverage import Coverage
+from .folders import SCRIPT
 from .steps import DataLocations, Purpose, UpdateError, copy_name, sources
 
-SCRIPT = "volume_update.sh"
 # After a power cut, a primary phone mounts its failover store within this time.
 MOUNT_TIMEOUT_SECONDS = 60.0
 # A phone that has just got its first snapshot becomes the standby within this time.
@@ -55,7 +54,8 @@ def locate(
     a volume's phone is offline."""
     if not volumes:
         return DataLocations(homes={})
-    closed = ""
+    closed, bound = "", [*filter(folders.is_folder, volumes)]
+    volumes = [name for name in volumes if name not in bound]
     for _ in poll(MOUNT_TIMEOUT_SECONDS, every=2):
         with manager() as client:
             labelled, down = in_swarm.homes(client), in_swarm.phones_down(client) & hosts.keys()
@@ -68,7 +68,7 @@ def locate(
         scan = inventory.with_needed_ages(scan, asked, [decide(name, scan) for name in volumes])
         places, closed = _places(scan, volumes)
         if not closed:
-            return places
+            return replace(places, homes={**places.homes, **folders.homes(asked, bound)})
     raise UpdateError(f"{closed}; `{hint('status')}` has the reason")
 
 
@@ -114,18 +114,33 @@ def _places(scan: VolumeScan, volumes: Collection[str]) -> tuple[DataLocations, 
     ), closed
 
 
+def find(
+    hosts: Mapping[str, Host],
+    manager: Callable[[], AbstractContextManager[Engine]],
+    coverage: Coverage,
+) -> DataLocations:
+    """Finds the stack's volumes and folders that get a backup. Raises PhoneError or UpdateError."""
+    bound: list[str] = []
+    if coverage.folders:
+        with manager() as client:
+            bound = folders.register(client, hosts, coverage)
+    return locate(hosts, manager, [*coverage.volumes, *bound])
+
+
 def volumes_to_back_up(
     hosts: Mapping[str, Host],
     manager: Callable[[], AbstractContextManager[Engine]],
-    spec: StackSpec,
+    coverage: Coverage,
 ) -> list[str]:
-    """Returns the stack's written volumes that have a primary phone. Raises PhoneError or
-    UpdateError if the stack cannot be safely stopped, or the volumes cannot be copied."""
-    places = locate(hosts, manager, downgrade_inputs.pinned_data(spec))
+    """Returns the names of what :func:`find` finds. Raises PhoneError or UpdateError if the stack
+    cannot be safely stopped, or its data cannot be copied."""
+    if coverage.lacking:
+        raise UpdateError("; ".join(map(" ".join, coverage.lacking.items())))
+    places = find(hosts, manager, coverage)
     if not places.homes:
         return []
-    check_stop(hosts, manager, spec.name, places.homes)
-    _check_room(hosts, spec.name, places)
+    check_stop(hosts, manager, coverage.stack, places.homes)
+    _check_room(hosts, coverage.stack, places)
     return sorted(places.homes)
 
 
@@ -214,6 +229,8 @@ def cancel_rollback(hosts: Mapping[str, Host], update: Update, places: DataLocat
         for name in [copy_name(volume, update.undone)]
         for phone in places.holders.get(name, ())
     ]
+    if any(folders.is_folder(volume) for volume, _, _ in copies):
+        return False
     for volume, name, host in copies:
         home = hosts[places.homes[volume]]
         # This also waits for a replacement that a killed run has begun on the phone.
@@ -237,6 +254,11 @@ def keep(host: Host, volume: str, name: str, stack: str, purpose: Purpose) -> No
     """Copies the volume into the backup volume ``name``. The phone makes no scheduled backup of a
     volume from its pre-update backup until :func:`end_trial`."""
     _run(host, "keep", volume, name, stack, purpose.value)
+
+
+def keep_paused(host: Host, names: Mapping[str, str], stack: str) -> None:
+    """Works like :func:`keep` for the pre-update backups ``names`` of volumes that are in use."""
+    _run(host, "keep_paused", stack, *(word for pair in names.items() for word in pair))
 
 
 def end_trial(host: Host, volumes: Collection[str]) -> None:
@@ -299,6 +321,12 @@ def put_back(
     for deleted in (word for word in printed if word != _LINKED):
         echo(f"{source.name} had no room to keep the earlier copy {deleted}")
     return _LINKED not in printed
+
+
+def put_folder_back(host: Host, name: str, folder: str, mark: str) -> None:
+    """Gives a bind mount's folder the files of the backup volume ``name``, in the rollback with the
+    Unix time ``mark``. The folder may be a mount point, so its files are replaced one by one."""
+    _run(host, "overwrite", name, folder, copy_name(folder, int(mark)))
 
 
 def mark(home: Host, volume: str, mark: str) -> None:

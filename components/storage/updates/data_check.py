@@ -17,7 +17,7 @@ from components.remote.ssh import Host, PhoneError
 from components.services import holds
 from components.storage.downgrades import downgrade_inputs, version_messages
 from components.storage.downgrades.downgrade_check import DowngradeCheck, Ruling, rule
-from components.storage.downgrades.image_history import OTHER_DATA, is_same_image
+from components.storage.downgrades.image_history import is_same_image
 from components.storage.downgrades.version_model import (
     Displaced,
     Downgrade,
@@ -29,6 +29,7 @@ from components.storage.volumes import consent
 from components.storage.volumes.consent import Consent
 
 from . import data, interrupted, journal, plan
+from .coverage import Coverage
 from .decision import Action, Continue
 from .plan import TrialPlan
 from .steps import UpdateError
@@ -91,7 +92,7 @@ class DataCheck:
                 refusal, trial = self._protection(spec, planned, verdict, given, resumed)
                 ruling = replace(ruling, refusal=refusal)
             self._tried_volumes.update(trial.volumes if trial else ())
-            if trial and not trial.keeps_data:
+            if trial and not (trial.keeps_data or trial.is_rolling):
                 self._watched.add(spec.name)
             starts_now = starts and not (ruling.refusal or trial)
             warnings = self._versions.record(spec.name, verdict, planned if starts_now else None)
@@ -177,24 +178,28 @@ class DataCheck:
         """Returns the reason why the images must not start, or their trial if they need one."""
         if resumed:
             return "", self._resumed(spec, planned, resumed)
-        if self._needs_backup(spec.name, planned, verdict):
-            return self._plan(spec, planned, verdict, given)
+        coverage = Coverage.of(spec)
+        if (coverage.names or coverage.lacking) and self._new_on_data(spec.name, planned, verdict):
+            return self._plan(spec, coverage, planned, verdict, given)
         return self._unnamed_data(spec.name, planned, given), None
 
-    def _needs_backup(
+    def _new_on_data(
         self, stack: str, planned: Sequence[PlannedService], verdict: VersionVerdict
-    ) -> bool:
-        """An image built from the user's own code needs one only if it is older than the data, or
-        if `update` has built it."""
-        if stack == self._options.updating and self._options.update_began:
-            return bool(self._changing(planned))
+    ) -> list[PlannedService]:
+        """Returns the services whose images need a backup. `update` watches every new image."""
+        if self._is_by_update(stack):
+            return self._changing(planned)
         downgrades = [finding for finding in verdict.findings if isinstance(finding, Downgrade)]
-        volumes = {change.volume for change in (*verdict.new_images, *downgrades)}
-        return any(not volume.startswith(OTHER_DATA) for volume in volumes)
+        names = {change.service for change in (*verdict.new_images, *downgrades)}
+        return [service for service in planned if service.service in names]
+
+    def _is_by_update(self, stack: str) -> bool:
+        return stack == self._options.updating and bool(self._options.update_began)
 
     def _plan(
         self,
         spec: StackSpec,
+        coverage: Coverage,
         planned: Sequence[PlannedService],
         verdict: VersionVerdict,
         given: Consent,
@@ -204,21 +209,43 @@ class DataCheck:
         if self._options.updating not in ("", stack) and stack not in self._needed:
             return f"{stack} has a new image, too; `{hint('up')}` installs it", None
         try:
-            volumes = data.volumes_to_back_up(self._site.hosts, self._site.manager, spec)
+            volumes = data.volumes_to_back_up(self._site.hosts, self._site.manager, coverage)
         except CloudletError as error:
-            phrases = [consent.without_backup(one.image) for one in changing]
-            # The consent to such a finding already says that the data is out of reach.
-            is_unverified = any(isinstance(finding, Unverified) for finding in verdict.findings)
-            if is_unverified or all(phrase in given.phrases for phrase in phrases):
-                self._site.echo(f"{stack}: its new version starts without a backup: {error}")
-                return "", None
-            return version_messages.no_backup(stack, str(error), phrases), None
+            return self._without_backup(coverage, changing, verdict, given, str(error)), None
         if not volumes:
             return "", None
         names = [one.service for one in changing]
         trial = self._trial(spec, planned, self._start_time(stack), volumes, names)
-        is_downgrade = any(isinstance(finding, Downgrade) for finding in verdict.findings)
-        return "", replace(trial, is_downgrade=is_downgrade)
+        is_undo = self._is_undoing(stack)
+        is_downgrade = is_undo or _goes_back(changing, verdict)
+        trial = replace(trial, is_downgrade=is_downgrade, is_undo=is_undo)
+        if all(
+            one.is_built or one.is_sidecar for one in self._new_on_data(stack, planned, verdict)
+        ):
+            trial = _of_builds(spec, trial, coverage)
+        return "", trial
+
+    def _without_backup(
+        self,
+        coverage: Coverage,
+        changing: Sequence[PlannedService],
+        verdict: VersionVerdict,
+        given: Consent,
+        reason: str,
+    ) -> str:
+        """Returns the refusal, unless the user has accepted that these images get no backup."""
+        stack, once = coverage.stack, [consent.without_backup(one.image) for one in changing]
+        # The consent to such a finding already says that the data is out of reach.
+        is_unverified = any(isinstance(finding, Unverified) for finding in verdict.findings)
+        if is_unverified or all(phrase in given.phrases for phrase in once):
+            self._site.echo(f"{stack}: its new version starts without a backup: {reason}")
+            return ""
+        if coverage.lacking:
+            lacking = map(consent.never_backed_up, coverage.lacking)
+            return version_messages.no_backup(stack, reason, (), lacking)
+        # A label may be among a build's files, and would then change the name that it has.
+        is_built = any(service.is_built for service in changing)
+        return version_messages.no_backup(stack, reason, () if is_built else once, coverage.phrases)
 
     def _unnamed_data(self, stack: str, planned: Sequence[PlannedService], given: Consent) -> str:
         """Returns the refusal if a new image would start on data that its rollout moves into a new
@@ -243,7 +270,7 @@ class DataCheck:
     def _start_time(self, stack: str) -> int:
         """Returns the time in the names of a stack's backups. Two stacks may back up one volume, so
         each has its own."""
-        if stack == self._options.updating and self._options.update_began:
+        if self._is_by_update(stack):
             return self._options.update_began
         self._last_began = max(self._site.now(), self._last_began + 1)
         return self._last_began
@@ -274,7 +301,7 @@ class DataCheck:
             needs=plan.needs_of(spec),
             servers=plan.servers_of(spec),
             internal=plan.internal_of(spec),
-            is_by_update=spec.name == self._options.updating and bool(self._options.update_began),
+            is_by_update=self._is_by_update(spec.name),
             program=os.getpid(),
         )
 
@@ -292,6 +319,26 @@ class DataCheck:
 
     def _awaiting_rollouts(self) -> list[str]:
         return [spec["Name"] for spec in self._versions.view.specs if holds.awaits_rollout(spec)]
+
+
+def _goes_back(changing: Sequence[PlannedService], verdict: VersionVerdict) -> bool:
+    """Returns whether an image is older than the data, or a build that the data has left behind."""
+    return any(isinstance(finding, Downgrade) for finding in verdict.findings) or any(
+        record[one.service].has(one.image) and not record[one.service].ends_with(one.image)
+        for record in verdict.observed.values()
+        for one in changing
+        if one.is_built and one.service in record
+    )
+
+
+def _of_builds(spec: StackSpec, trial: TrialPlan, coverage: Coverage) -> TrialPlan:
+    """Builds are frequent, so their trial stops only the services that it must."""
+    # A pause finds its containers by their volumes, so the writers of folders stop.
+    writers = {f"{spec.name}_{folder.service.name}" for folder in coverage.folders}
+    if not (writers or trial.is_by_update) and plan.rolls(spec, trial.changing):
+        return replace(trial, awaited=(), stopping=(), is_rolling=True)
+    awaited = plan.with_migrated(spec, trial.changing)
+    return replace(trial, awaited=awaited, stopping=sorted({*awaited, *writers}))
 
 
 def _without(verdict: VersionVerdict, *kinds: type) -> VersionVerdict:

@@ -17,7 +17,7 @@ from components.services.specs.docker_spec import stack_of
 from components.storage.downgrades.image_history import is_same_image
 from components.storage.downgrades.version_model import PlannedService
 
-from . import services, steps
+from . import folders, services, steps
 from .journal import Journal
 from .steps import Lab, Rollback
 
@@ -141,5 +141,6 @@ def _is_planned(update: Update, planned: Sequence[PlannedService]) -> bool:
     """Returns whether the files still ask for the update's images, on its volumes."""
     images = {service.service: service.image for service in planned}
     mounted = {volume for service in planned for volume in service.mounts}
+    volumes = [name for name in update.volumes if not folders.is_folder(name)]
     has_images = all(images.get(name) == new.reference() for name, new in update.new.items())
-    return bool(planned) and has_images and mounted.issuperset(update.volumes)
+    return bool(planned) and has_images and mounted.issuperset(volumes)

@@ -1,6 +1,6 @@
 """The work before and after the rollouts of a trial: the backup, the watch, and the rollback."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from threading import Thread
@@ -13,6 +13,7 @@ from components.project.hints import hint
 from components.services import job_runs
 from components.services.readiness.verdict import CONVERGE_TIMEOUT_SECONDS
 from components.storage.downgrades import image_records
+from components.storage.downgrades.image_history import ImageRecord
 
 from . import journal, pulling, services, steps, watching
 from .health import TRIAL_SECONDS, Rules
@@ -32,6 +33,7 @@ class Installation:
     logins: Mapping[str, str] = frozendict()
     before_old: list[Callable[[], None]] = field(default_factory=list[Callable[[], None]])
     _lab: SwarmLab | None = None
+    _needed: Collection[int] = ()
 
     def old(self, service: str) -> OldService | None:
         """Returns a service as it was before the update."""
@@ -47,6 +49,9 @@ class Installation:
     def begin(self) -> None:
         """Backs the data up, and starts the services for which no rollout is awaited."""
         lab = self._resume() if self.plan.is_resumed else self._back_up()
+        if self.plan.is_rolling:
+            self._leave_to_rollouts(lab)
+            return
         self._record_images()
         others = {*self.plan.declared} - {*self.plan.awaited}
         with self.site.manager() as manager:
@@ -59,12 +64,14 @@ class Installation:
     def finish(self) -> None:
         """Watches the new version, and keeps it. Raises UpdateError if it is unhealthy."""
         plan, lab = self.plan, self._lab
+        if plan.is_rolling:
+            return
         assert lab is not None
         self._watch()
-        steps.finish(lab.journal.update, lab)
+        steps.finish(lab.journal.update, lab, self._needed)
         self._lab = None
         update = lab.journal.update
-        if not plan.is_by_update and not (update.old and update.only_adds):
+        if not (plan.is_by_update or plan.is_undo or (update.old and update.only_adds)):
             undo = hint("update", app=plan.stack, undo=True)
             lab.echo(f"the new version runs; `{undo}` brings back the old one, with its data")
 
@@ -89,7 +96,9 @@ class Installation:
     def _back_up(self) -> SwarmLab:
         plan = self.plan
         with self.site.manager() as manager:
-            for name in services.members(manager, plan.stack, plan.volumes):
+            members = services.members(manager, plan.stack, plan.volumes)
+            spared = [name for name in members if plan.spares(name)]
+            for name in members.keys() - spared:
                 job_runs.await_runs(manager, name)
             old = services.observe(manager, plan.stack, plan.volumes)
         update = Update(
@@ -102,8 +111,18 @@ class Installation:
         )
         written = Journal(stack=plan.stack, update=update, services=old, needs=plan.needs)
         lab = self._open(replace(written, internal=plan.internal))
-        steps.back_up(update, lab)
+        (steps.copy_volumes if plan.is_rolling else steps.back_up)(update, lab, spared)
         return lab
+
+    def _leave_to_rollouts(self, lab: SwarmLab) -> None:
+        """Ends the update before the stage TRYING, so that no failure or kill restores the data."""
+        lab.close()
+        self._lab = None
+        self._record_images()
+        steps.drop_replaced(lab.journal.update, lab, self._needed)
+        if not self.plan.is_undo:
+            undo = hint("update", app=self.plan.stack, undo=True)
+            lab.echo(f"its data is backed up; `{undo}` brings it back, with the old version")
 
     def _resume(self) -> SwarmLab:
         with self.site.manager() as manager:
@@ -121,13 +140,18 @@ class Installation:
     def _record_images(self) -> None:
         """Adds the new images to the volumes' histories. The backups keep the old histories."""
         plan = self.plan
+        updated = () if plan.is_undo else plan.changing
         planned = [
-            replace(service, update=plan.began) if service.service in plan.changing else service
+            replace(service, update=plan.began) if service.service in updated else service
             for service in plan.planned
         ]
         with self.site.manager() as manager:
             records = image_records.LabRecords(self.site.hosts, image_records.view_of(manager))
-        records.store(records.check(planned, plan.declared).admitted)
+        verdict = records.check(planned, plan.declared)
+        records.store(verdict.admitted)
+        # Without a trial, nothing shows yet whether the new version will stay.
+        earlier = verdict.observed.values() if plan.is_rolling else ()
+        self._needed = _last_updates([*verdict.admitted.values(), *earlier], plan.declared)
 
     def _follow_start(self, written: Journal, name: str) -> None:
         with suppress(CloudletError), self.site.manager() as manager:
@@ -145,3 +169,9 @@ class Installation:
         )
         if fault := watching.watch(self.site.manager, watched, rules, self.site.show):
             raise UpdateError(fault)
+
+
+def _last_updates(records: Iterable[ImageRecord], declared: Collection[str]) -> set[int]:
+    """Returns the times of the backups that the services' last updates have made."""
+    histories = (record[name] for record in records for name in declared if name in record)
+    return {max((run.update for run in one.runs), default=0) for one in histories} - {0}

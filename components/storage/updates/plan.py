@@ -3,10 +3,12 @@
 import json
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import asdict, dataclass
+from functools import partial
 from typing import Self
 
-from components.compose import StackSpec
+from components.compose import Service, StackSpec, storage
 from components.services.stack_order import in_dependency_order
+from components.storage.downgrades import sidecars
 from components.storage.downgrades.image_history import ImageOrigin
 from components.storage.downgrades.version_model import PlannedService
 
@@ -32,16 +34,29 @@ class TrialPlan:
     """See :func:`servers_of`."""
     internal: Sequence[str] = ()
     """See :func:`internal_of`."""
+    stopping: Sequence[str] | None = None
+    """The services that stop for the backup, which only pauses the others. ``None`` means all."""
+    is_rolling: bool = False
+    """Whether the old version serves throughout, so that the backup is all; see :func:`rolls`."""
+    is_undo: bool = False
+    """Whether the images return to today's data. That is no update that could be undone."""
     is_resumed: bool = False
     """Whether an interrupted run has made the backups."""
     keeps_data: bool = False
     """Whether users may have written since then, so that a failure must not roll back."""
     is_downgrade: bool = False
-    """Whether the user has accepted an image that is older than the data."""
+    """Whether an image is older than the data, so that it may need an earlier backup."""
     is_by_update: bool = False
     """Whether `cloudlet update` runs it, which allows for long migrations."""
     program: int = 0
     """The id of the program's process. Once that has ended, no further rollout comes."""
+
+    def spares(self, service: str) -> bool:
+        """Returns whether the service goes on running during the backup. One that has left the
+        files stops, because a renamed service may take its place."""
+        if self.stopping is None:
+            return False
+        return self.is_rolling or (service in self.declared and service not in self.stopping)
 
     def dump(self) -> str:
         return json.dumps(asdict(self))
@@ -74,9 +89,12 @@ def internal_of(spec: StackSpec) -> list[str]:
     return [
         f"{spec.name}_{key}"
         for key, service in spec.services.items()
-        if key in keys and not service.ports
-        if not any(spec.networks[one.network].external for one in service.attachments)
+        if key in keys and not service.ports and not _has_external_network(spec, service)
     ]
+
+
+def _has_external_network(spec: StackSpec, service: Service) -> bool:
+    return any(spec.networks[one.network].external for one in service.attachments)
 
 
 def servers_of(spec: StackSpec) -> list[str]:
@@ -97,3 +115,47 @@ def with_dependents(spec: StackSpec, services: Collection[str]) -> list[str]:
         if any(f"{spec.name}_{key}" in names for key in service.depends_on):
             names.add(f"{spec.name}_{service.name}")
     return sorted(names)
+
+
+def with_migrated(spec: StackSpec, services: Collection[str]) -> list[str]:
+    """Returns ``services``, and those that wait for one of them to complete, as for a migration."""
+    waiting = (
+        f"{spec.name}_{key}"
+        for key, service in spec.services.items()
+        if any(f"{spec.name}_{needed}" in services for needed in service.depends_on_done)
+    )
+    return sorted({*services, *waiting})
+
+
+def rolls(spec: StackSpec, changing: Collection[str]) -> bool:
+    """Returns whether users go on writing to the old version while these new builds start. A
+    failure must then leave the data as it is, because the backup lacks those writes.
+
+    That is so if the file asks for it, or if an application that does not depend on the builds
+    stays in service. It does not count if only the builds show a link to the data.
+    """
+    changed = [one for key, one in spec.services.items() if f"{spec.name}_{key}" in changing]
+    if any(service.build and service.update.order == "start-first" for service in changed):
+        return True
+    affected, has_link = with_dependents(spec, changing), partial(_has_link_to_data, spec)
+    return any(
+        has_link(service) or not any(map(has_link, changed))
+        for key, service in spec.services.items()
+        if f"{spec.name}_{key}" not in affected and _serves_users(spec, service)
+    )
+
+
+def _has_link_to_data(spec: StackSpec, service: Service) -> bool:
+    """Returns whether the service writes data, is a migration, or depends on one with data."""
+    needed = (spec.services[key] for key in service.depends_on)
+    is_awaited = any(service.name in other.depends_on_done for other in spec.services.values())
+    return is_awaited or any(map(storage.writable_sources, (service, *needed)))
+
+
+def _serves_users(spec: StackSpec, service: Service) -> bool:
+    """A published port alone does not show an application, because a database may have one."""
+    has_hostname = _has_external_network(spec, service)
+    if service.build:
+        return has_hostname or bool(service.ports)
+    has_data = bool(storage.writable_sources(service))
+    return has_hostname and has_data and not sidecars.is_proxy_or_cache(service.image)

@@ -98,14 +98,14 @@ def listened(service: OldService) -> frozenset[ContainerPort] | None:
     return frozenset(ContainerPort(int(port), protocol or "tcp") for port, _, protocol in parts)
 
 
-def stop(manager: Engine, journal: Journal) -> None:
+def stop(manager: Engine, journal: Journal, spared: Collection[str] = ()) -> None:
     """Stops the :func:`members`, and waits until their containers have ended. It skips completed
     services, which would run again when they are resumed."""
     present = members(manager, journal.stack, journal.update.volumes)
     names = [
         name
         for name, service in present.items()
-        if not (is_idle(service["Spec"]) or has_ended(manager, service))
+        if not (name in spared or is_idle(service["Spec"]) or has_ended(manager, service))
     ]
     tasks = {name: manager.get("/tasks", filters={"service": [name]}) for name in names}
     for name in names:

@@ -78,7 +78,7 @@ class Lab(Protocol):
         """Locates the volumes. Fails unless exactly one reachable phone serves each."""
         ...
 
-    def stop(self) -> None:
+    def stop(self, spared: Collection[str] = ()) -> None:
         """Stops the stack's services, and all others that mount the update's volumes."""
 
     def prepare(self, volume: str, name: str, phone: str, purpose: Purpose) -> None:
@@ -87,6 +87,10 @@ class Lab(Protocol):
     def keep(self, volume: str, name: str, phone: str, purpose: Purpose) -> None:
         """Copies a volume into the backup volume ``name``. Except before an update, the volume's
         files are about to be replaced, so the copy may share them."""
+
+    def keep_paused(self, names: Mapping[str, str], phone: str) -> None:
+        """Completes the pre-update backups ``names`` of a phone's volumes, during one pause of the
+        containers that write to them."""
 
     def kept(self, purpose: Purpose) -> Collection[tuple[str, str]]:
         """Returns name and phone of the stack's copies with this purpose, on reachable phones."""
@@ -163,9 +167,14 @@ def sources(update: Update, places: DataLocations) -> dict[str, str] | None:
     return phones
 
 
-def back_up(update: Update, lab: Lab) -> None:
-    """Copies the stack's volumes, stops it for their last changes, and records the stage TRYING.
-    After an error, call :func:`roll_back` with the update that was last recorded."""
+def back_up(update: Update, lab: Lab, spared: Collection[str] = ()) -> None:
+    """Calls :func:`copy_volumes`, and records the stage TRYING."""
+    lab.record(replace(copy_volumes(update, lab, spared), stage=Stage.TRYING))
+
+
+def copy_volumes(update: Update, lab: Lab, spared: Collection[str] = ()) -> Update:
+    """Copies the stack's volumes, and stops it for their last changes. The ``spared`` services are
+    only paused. After an error, call :func:`roll_back` with the update that was last recorded."""
     prepared = lab.locate(update.volumes).homes
     # A rollback must find a copy that a killed run has left incomplete.
     update = replace(update, copies=prepared)
@@ -173,17 +182,24 @@ def back_up(update: Update, lab: Lab) -> None:
     for volume, home in prepared.items():
         lab.echo(f"copying {volume} on {home}")
         lab.prepare(volume, copy_name(volume, update.began), home, Purpose.BEFORE_UPDATE)
-    lab.stop()
+    lab.stop(spared)
     homes = lab.locate(update.volumes).homes
     if homes != prepared:
         # A standby has taken over meanwhile.
         _drop_backups(update, [name for name in homes if homes[name] != prepared[name]], lab)
         update = replace(update, copies=homes)
         lab.record(update)
+    names = {volume: copy_name(volume, update.began) for volume in homes}
+    if spared:
+        for home in sorted({*homes.values()}):
+            own = {volume: name for volume, name in names.items() if homes[volume] == home}
+            lab.echo(f"adding the last changes of {', '.join(own)}")
+            lab.keep_paused(own, home)
+        return update
     for volume, home in homes.items():
         lab.echo(f"adding the last changes of {volume}")
-        lab.keep(volume, copy_name(volume, update.began), home, Purpose.BEFORE_UPDATE)
-    lab.record(replace(update, stage=Stage.TRYING))
+        lab.keep(volume, names[volume], home, Purpose.BEFORE_UPDATE)
+    return update
 
 
 def keep_data(lab: Lab) -> None:
@@ -200,11 +216,16 @@ def cancel(update: Update, lab: Lab) -> Rollback:
     return roll_back(replace(update, stage=Stage.RESTARTING), lab)
 
 
-def finish(update: Update, lab: Lab) -> None:
-    """Ends an update with the new version. Its backups replace those of the update before."""
+def finish(update: Update, lab: Lab, needed: Collection[int] = ()) -> None:
+    """Ends an update with the new version, and calls :func:`drop_replaced`."""
     keep_data(lab)
+    drop_replaced(update, lab, needed)
+
+
+def drop_replaced(update: Update, lab: Lab, needed: Collection[int]) -> None:
+    """Deletes the backups of earlier updates, except those that began at the ``needed`` times."""
     if update.copies and not (update.is_downgrade or (update.old and update.only_adds)):
-        _drop_earlier(update, update.began, Purpose.BEFORE_UPDATE, lab)
+        _drop_others(update, [update.began, *needed], Purpose.BEFORE_UPDATE, lab)
 
 
 def roll_back(update: Update, lab: Lab) -> Rollback:
@@ -290,7 +311,7 @@ def _restart(update: Update, lab: Lab) -> Rollback:
         _drop_backups(update, intact, lab)
     lab.close()
     if update.set_aside and has_failed and not fault:
-        _drop_earlier(update, update.undone, Purpose.FAILED_UPDATE, lab)
+        _drop_others(update, [update.undone], Purpose.FAILED_UPDATE, lab)
     return Rollback(update=update, fault=fault)
 
 
@@ -313,12 +334,12 @@ def _drop_backups(update: Update, volumes: Collection[str], lab: Lab) -> None:
         _drop(copy_name(volume, update.began), update.copies[volume], lab)
 
 
-def _drop_earlier(update: Update, moment: int, purpose: Purpose, lab: Lab) -> None:
-    """Deletes the copies that those of the time ``moment`` replace. A volume that the stack no
-    longer has keeps its copy."""
-    newest = {copy_name(volume, moment) for volume in update.volumes}
+def _drop_others(update: Update, moments: Collection[int], purpose: Purpose, lab: Lab) -> None:
+    """Deletes the copies that are not of these times. A volume that the stack no longer has keeps
+    its copy."""
+    staying = {copy_name(volume, moment) for volume in update.volumes for moment in moments}
     for name, phone in lab.kept(purpose):
-        if name not in newest and name.partition(MOVED)[0] in update.volumes:
+        if name not in staying and name.partition(MOVED)[0] in update.volumes:
             _drop(name, phone, lab)
 
 

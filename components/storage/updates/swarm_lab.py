@@ -11,7 +11,7 @@ from components.remote.engine_api import Engine
 from components.remote.ssh import Host, PhoneError
 from components.storage.downgrades import image_records
 
-from . import data, journal, services
+from . import data, folders, journal, services
 from .journal import Journal
 from .steps import DataLocations, Purpose, Rollback, UpdateError
 
@@ -72,8 +72,15 @@ class SwarmLab:
             raise UpdateError(f"no phone has {', '.join(lost)}")
         return places
 
-    def stop(self) -> None:
-        self.echo("stopping its services")
+    def stop(self, spared: Collection[str] = ()) -> None:
+        if not spared:
+            self.echo("stopping its services")
+        elif names := [
+            name
+            for name, old in self.journal.services.items()
+            if name not in spared and old.is_serving
+        ]:
+            self.echo(f"stopping {', '.join(sorted(names))}")
         update = self.journal.update
         if update.stage is Stage.RESTORING:
             for phone in {*update.copies.values()} & self.site.hosts.keys():
@@ -81,7 +88,7 @@ class SwarmLab:
                 with suppress(PhoneError):
                     data.free_disk(self.site.hosts[phone], update.volumes)
         with self.site.manager() as manager:
-            services.stop(manager, self.journal)
+            services.stop(manager, self.journal, spared)
 
     def prepare(self, volume: str, name: str, phone: str, purpose: Purpose) -> None:
         self.check_owner()
@@ -90,6 +97,10 @@ class SwarmLab:
     def keep(self, volume: str, name: str, phone: str, purpose: Purpose) -> None:
         self.check_owner()
         data.keep(self.site.hosts[phone], volume, name, self.journal.stack, purpose)
+
+    def keep_paused(self, names: Mapping[str, str], phone: str) -> None:
+        self.check_owner()
+        data.keep_paused(self.site.hosts[phone], names, self.journal.stack)
 
     def kept(self, purpose: Purpose) -> list[tuple[str, str]]:
         return [
@@ -101,6 +112,9 @@ class SwarmLab:
     def put_back(self, name: str, source: str, volume: str, home: str, mark: str) -> bool:
         self.check_owner()
         hosts = self.site.hosts
+        if folders.is_folder(volume):
+            data.put_folder_back(hosts[home], name, volume, mark)
+            return True
         target = data.rolled_back(volume, self.journal.stack, hosts[home], mark)
         is_intact = data.put_back(name, hosts[source], target, self.echo)
         data.mark(hosts[home], volume, mark)

@@ -229,8 +229,9 @@ def taking_part(
         trial = trials.of(swarm_id, installation)
         if trial.join(service):
             with trial.rollout(service):
-                yield trial
-            return
+                if not installation.plan.is_rolling:
+                    yield trial
+                    return
     with trials.between_trials(volumes):
         yield None
 

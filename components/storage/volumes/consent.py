@@ -1,7 +1,7 @@
 """Decides whether the user has accepted a risk to a stack's data. Does no I/O.
 
 A consent is a phrase in the label ``cloudlet.accept`` that names one change. So a commit can carry
-it, and it covers no later change.
+it, and it covers no later change. Only the consent to do without a volume's backup holds for good.
 """
 
 from collections.abc import Collection, Iterable
@@ -38,7 +38,8 @@ class Consent:
         return cls(phrases=phrases, is_forced=spec.name in forced)
 
     def covers(self, risk: Risk) -> bool:
-        return self.is_forced or phrase(risk) in self.phrases
+        is_tried = isinstance(risk, Downgrade) and risk.is_worth_a_trial
+        return is_tried or self.is_forced or phrase(risk) in self.phrases
 
 
 def phrase(risk: Risk) -> str:
@@ -59,6 +60,12 @@ def without_backup(image: str) -> str:
     tag such as ``latest`` names no version, so the words then have the start of the digest."""
     name, at, digest = image.partition("@")
     return f"{name}{'' if tag_numbers(image) else at + digest[:_DIGEST_LENGTH]} without backup"
+
+
+def never_backed_up(name: str) -> str:
+    """Returns the words with which the user leaves a volume or a bind mount out of every pre-update
+    backup."""
+    return f"{' '.join(name.split())} without backup"
 
 
 def how_to_write(phrases: Iterable[str]) -> str:

@@ -18,8 +18,8 @@ PORT = 8888
 ROWS = ["1:ada", "1:bob"]
 # So a version that dies has died three times within some seconds.
 QUICK = {"restart_policy": {"delay": "1s"}}
-# On the phone, where no update takes it back.
-REFUSED = "/srv/refused"
+# In a folder of the phone's system, which no update backs up or takes back.
+REFUSED = "/mnt/refused"
 VOLUMES = "/var/lib/docker/volumes"
 # Each version migrates two volumes. One that finds later data writes its name into REFUSED,
 # and into the data.
@@ -61,7 +61,7 @@ exit 1
 """
 COMPOSE = {
     "services": {
-        "web": {"ports": [f"{PORT}:8080"], "volumes": ["data:/data", "files:/files", "/srv:/seen"]},
+        "web": {"ports": [f"{PORT}:8080"], "volumes": ["data:/data", "files:/files", "/mnt:/seen"]},
     },
     "volumes": {"data": {}, "files": {}},
 }

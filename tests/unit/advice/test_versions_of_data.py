@@ -243,21 +243,6 @@ def test_an_older_releases_update_is_undone_once_its_lock_file_is_back(lab):
     assert (state(lab), lab.all_rows()[-1]) == (OLD, 8)
 
 
-def test_a_built_service_keeps_the_newer_version_as_its_image(lab):
-    web = lab.stacks["app"]["services"]["web"]
-    (lab.folder / "Dockerfile").write_text("FROM scratch\n")
-    web["build"] = "."
-    lab.type("make up")
-    update_by_hand(lab)
-    image, new, old = advised(
-        lab.refuses("make refresh up"), r"(?s)→.*?(\S+:1\.1\.0).* write it as ``, in place of ``"
-    )
-    del web[old]
-    web[new] = image
-    lab.type("make up")
-    assert state(lab) == NEW
-
-
 def test_an_undo_after_an_interrupted_move_never_starts_the_new_version_on_the_old_data(lab):
     update(lab)
     lab.machines["a"].fails = "commit"

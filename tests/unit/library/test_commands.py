@@ -202,7 +202,7 @@ def test_restore_advises_no_update_for_newer_data(in_code, monkeypatch):
 
 def test_a_refused_downgrade_without_a_backup_advises_no_update(in_code):
     later = [Mock(origin=version_messages.ImageOrigin.UNKNOWN, update=0)]
-    found = Mock(spec=version_messages.Downgrade, peer="", is_built=False, later=later)
+    found = Mock(spec=version_messages.Downgrade, peer="", has_later_update=False, later=later)
     assert_advises_no_update("\n".join(version_messages._next_steps("shop", [found], [])))
 
 

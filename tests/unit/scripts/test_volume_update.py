@@ -19,6 +19,10 @@ case $* in
 "volume create"*) mkdir -p "$folder/$name/_data" ;;
 "volume rm"*) rm -r "$folder/$name" ;;
 info*) echo "${folder%/*}" ;;
+"inspect --format {{.Id}}"*) echo "c1 data" ;;
+"inspect --format {{.State.Paused}}"*) [ -e "$STATE/paused" ] && echo true ;;
+pause*) touch "$STATE/paused" && echo late >"$folder/data/_data/late" ;;
+unpause*) rm "$STATE/paused" && echo after >"$folder/data/_data/after" ;;
 inspect*) cat "$STATE/running" 2>/dev/null || echo true ;;
 ps*) cat "$STATE/users" 2>/dev/null || true ;;
 esac
@@ -192,3 +196,54 @@ def test_the_holes_of_a_sparse_file_need_no_room(phone):
     assert int(phone.succeeds("volume_replace.sh", "room", "data").split()[0]) < 100
     back_up(phone, "data.moved-1")
     assert (folder(phone, "data.moved-1") / "disk.img").stat().st_blocks == 0
+
+
+def test_a_volume_in_use_is_copied_as_it_is_during_one_pause(phone):
+    (phone.state / "users").write_text("c1\n")
+    phone.succeeds(SCRIPT, "prepare", "data", "data.moved-1", "app", "before-update")
+    phone.succeeds(SCRIPT, "keep_paused", "app", "data", "data.moved-1")
+    names = {it.name for it in folder(phone, "data.moved-1").iterdir()}
+    assert (names, (folder(phone) / "after").exists()) == ({"deep", "link", "late"}, True)
+    assert phone.succeeds(SCRIPT, "kept").split() == ["data.moved-1", "before-update", "app"]
+
+
+def test_a_copy_that_fails_during_the_pause_leaves_no_container_paused(phone):
+    (phone.state / "users").write_text("c1\n")
+    fail_to_unpack(phone)
+    assert phone.run(SCRIPT, "keep_paused", "app", "data", "data.moved-1").returncode
+    assert ((folder(phone) / "after").exists(), phone.succeeds(SCRIPT, "kept")) == (True, "")
+
+
+@pytest.mark.parametrize("is_file", [False, True], ids=["folder", "file"])
+def test_a_bind_mount_gets_its_old_files_back_and_its_newer_ones_are_kept(phone, is_file):
+    top, chance = phone.root / "srv/my data", random.Random(1)
+    phone.write("srv/my data/rows", "old")
+    (top / "more").mkdir()
+    for _ in range(0 if is_file else 20):
+        change_something(chance, top / "more")
+    before, path = described(top), top / "rows" if is_file else top
+    assert phone.succeeds(SCRIPT, "link", "bind", FOLDER=str(path)).split() == ["bind"]
+    assert (
+        phone.succeeds(SCRIPT, "links").split(),
+        int(phone.succeeds(SCRIPT, "needs", "bind")) > 0,
+    ) == (["bind"], True)
+    for task in ("prepare", "keep"):
+        phone.succeeds(SCRIPT, task, "bind", "bind.moved-1", "app", "before-update")
+    for _ in range(0 if is_file else 20):
+        change_something(chance, top / "more")
+    phone.write("srv/my data/rows", "migrated")
+    phone.succeeds(SCRIPT, "keep", "bind", "bind.moved-2", "app", "undone-update")
+    for _ in range(2):
+        phone.succeeds(SCRIPT, "overwrite", "bind.moved-1", "bind", "bind.moved-2")
+    assert (top / "rows").read_text() == "old"
+    assert is_file or described(top) == before
+    assert (
+        folder(phone, "bind.moved-2") / ("file" if is_file else "rows")
+    ).read_text() == "migrated"
+    files = {it.lstat().st_ino for it in top.rglob("*")}
+    assert files.isdisjoint(inodes(phone, "bind.moved-1") | inodes(phone, "bind.moved-2"))
+    assert [it.name for it in top.parent.iterdir()] == ["my data"]
+
+
+def test_a_bind_mount_of_a_missing_path_has_no_data(phone):
+    assert not phone.succeeds(SCRIPT, "link", "bind", FOLDER="/nowhere")

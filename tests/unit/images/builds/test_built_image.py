@@ -369,3 +369,32 @@ def test_pulumis_own_preview_names_the_commit_and_the_changed_files(monkeypatch,
     assert capsys.readouterr().out.endswith(
         ", from commit bbbbbbbb; changed since its last build: 2.sql (new)\n"
     )
+
+
+def test_reverted_files_get_the_very_image_that_they_had(made: Made) -> None:
+    first = created()
+    again = updated(updated(first, digest="2" * 64))
+    assert (again["reference"], len(made.builder.orders)) == (first["reference"], 2)
+
+
+def test_failed_builds_do_not_push_out_the_one_that_an_undo_needs(
+    made: Made, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    good = created(users=["hello_web"])
+    outs = bad = updated(good, digest="2" * 64, users=["hello_web"])
+    running = [SimpleNamespace(name="hello_web", image=bad["reference"])]
+    monkeypatch.setattr(built_image.DeployedService, "all", lambda _: running)
+    for number in range(3, 8):
+        outs = updated(outs, digest=str(number) * 64, users=["hello_web"])
+    assert set(made.registry.tags["hello/web"]) == {good["tag"], bad["tag"], outs["tag"]}
+    made.builder.fails = "nothing may be built"
+    pinned = updated(outs, digest="8" * 64, pinned=good["reference"])
+    assert pinned["reference"] == good["reference"]
+    assert not BuiltImageProvider().diff("", pinned, PROPS | {"pinned": good["reference"]}).changes
+    assert BuiltImageProvider().diff("", pinned, PROPS | {"digest": "8" * 64}).changes
+
+
+def test_the_undone_code_does_not_replace_a_pinned_build_that_is_lost(made: Made) -> None:
+    with pytest.raises(PhoneError, match="no longer has the build of web"):
+        created(pinned=f"192.168.8.11:5080/hello/web:0ddba1@sha256:{'0' * 64}")
+    assert not made.builder.orders

@@ -223,7 +223,7 @@ def test_a_release_for_data_that_gets_no_backup_is_left_to_a_person(automatic):
     automatic.stacks["wiki"]["volumes"]["files"] = {"driver_opts": nfs}
     automatic.release("wiki")
     assert (automatic.night(), automatic.starts) == (["wiki"], [])
-    assert "run `make update APP=wiki` at a terminal" in automatic.text
+    assert 'cloudlet.accept: "files without backup"' in automatic.text
 
 
 def interrupt(site, stage):

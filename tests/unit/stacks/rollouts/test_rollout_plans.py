@@ -45,9 +45,12 @@ def test_a_new_image_on_a_local_volume_names_the_backup_and_the_pause(image):
     assert more == [BACKUP]
 
 
-def test_a_new_build_of_own_code_is_promised_no_backup():
+def test_a_new_build_of_own_code_is_promised_a_backup_but_no_stop():
     news = props("b", "db:2", Mounts=[VOLUME]) | DATA | {"built": True}
-    assert plan(props("a", Mounts=[VOLUME]), news) == ["wiki_db: image db:1 → db:2"]
+    assert plan(props("a", Mounts=[VOLUME]), news) == [
+        "wiki_db: image db:1 → db:2",
+        "wiki_db: for its new build, `up` first backs up wiki_data",
+    ]
 
 
 @pytest.mark.parametrize("cause", ["trial", "handover"])

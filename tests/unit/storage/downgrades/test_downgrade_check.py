@@ -25,7 +25,7 @@ from components.storage.downgrades import (
 )
 from components.storage.downgrades.downgrade_check import DowngradeCheck, Ruling, rule
 from components.storage.downgrades.image_records import SwarmView
-from components.storage.downgrades.version_model import PlannedService, VolumeState
+from components.storage.downgrades.version_model import VolumeState
 from components.storage.volumes import in_swarm
 from components.storage.volumes.consent import Consent
 
@@ -162,16 +162,6 @@ def test_a_lower_tag_is_refused_in_a_lab_of_an_older_release(lab):
 def test_the_update_of_an_older_release_is_protected_before_it_has_a_record(lab):
     lab.runs(NEW, **{IMAGE_LABEL: "app:1"})
     assert "installed by `update` or by hand" in lab.up(OLD).refusal
-
-
-def test_the_advice_for_a_built_service_names_no_lock_file(lab):
-    lab.up(OLD)
-    lab.runs(NEW)
-    planned = PlannedService(
-        service="x_web", image=OLD.reference(), mounts={"x_data": "/d"}, is_built=True
-    )
-    refusal = admit(DowngradeCheck({"b": "b"}, nullcontext, (), {}), [planned], NO_CONSENT).refusal
-    assert ("in place of `build`" in refusal, "KEEP" in refusal) == (True, False)
 
 
 def test_a_new_home_starts_no_deployed_service_on_newer_data_until_up_admits_it(lab):

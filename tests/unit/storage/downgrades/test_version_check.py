@@ -214,12 +214,11 @@ def test_a_service_that_is_not_about_to_start_changes_no_history(service):
     assert not check([plan("", mounts={"new": "/data"})], [live(OLD)], ran(OLD)).findings
 
 
-def test_reverted_source_is_reported_as_an_earlier_build():
+def test_reverted_source_is_a_new_build():
     first, second = "r:5080/x/web:f00d1e@sha256:a", "r:5080/x/web:0ddba1@sha256:b"
-    assert not check([plan(second, is_built=True)], [live(first)], ran(first)).findings
     verdict = check([plan(first, is_built=True)], [live(second)], ran(first, second))
-    assert verdict.findings == [replace(downgrade(first, run(second)), is_built=True)]
-    assert blocks(verdict)
+    assert (verdict.findings, [it.image for it in verdict.new_images]) == ([], [first])
+    assert verdict.admitted["data"]["x_web"] == history(first, second, first)
 
 
 def test_a_copy_is_compared_with_the_deployed_services_of_its_stacks():
@@ -324,11 +323,10 @@ def test_a_damaged_record_counts_as_missing(text):
     assert image_history.parse(text) == {}
 
 
-def test_a_second_build_of_reverted_source_is_reported_as_an_earlier_build():
-    first, second = "r:5080/x/web:f00d1e@sha256:a", "r:5080/x/web:0ddba1@sha256:b"
-    again = "r:5080/x/web:f00d1e@sha256:c"
-    verdict = check([plan(again, is_built=True)], [live(second)], ran(first, second))
-    assert [it.later for it in verdict.findings] == [[run(second)]]
+def test_a_second_build_of_the_same_source_needs_no_backup():
+    first, again = (f"r:5080/x/web:f00d1e@sha256:{digit}" for digit in "ac")
+    verdict = check([plan(again, is_built=True)], [], ran(first))
+    assert (verdict.findings, verdict.new_images) == ([], [])
     assert verdict.admitted["data"]["x_web"] == history(again)
 
 
@@ -489,3 +487,29 @@ def test_of_two_former_names_a_service_inherits_the_one_with_the_update():
 
 def test_a_running_older_image_replaces_the_newer_ones_in_the_history():
     assert observe("data", {"x_web": history(OLD, NEW)}, [live(OLD)]) == {"x_web": history(OLD)}
+
+
+@pytest.mark.parametrize(
+    ("newer", "older", "stops"),
+    [
+        ("postgres:17.6", "postgres:17.5", False),
+        ("postgres:17.6-alpine", "postgres:17.2-alpine", False),
+        ("app:1.24.4", "app:1.24.3", False),
+        ("postgres:17.0", "postgres:16.9", True),
+        ("postgres:9.6", "postgres:9.5", True),
+        ("app:17.6", "app:17.5", True),
+        ("app:1.25.0", "app:1.24.9", True),
+        ("app:0.4.2", "app:0.4.1", True),
+        ("app:2026.3.2", "app:2026.3.1", True),
+        ("app:1.2.3-p2", "app:1.2.3-p1", True),
+        ("app:1.2.3-p1", "app:1.2.3", True),
+    ],
+)
+def test_only_an_earlier_patch_of_the_same_series_is_tried_without_a_label(newer, older, stops):
+    verdict = check([plan(older)], [live(newer)], ran(newer))
+    assert (blocks(verdict), len(verdict.findings)) == (stops, 1)
+
+
+def test_an_earlier_patch_is_held_back_if_the_files_have_never_named_the_later_one():
+    later = ImageRun(image="app:1.24.4", origin=ImageOrigin.UPDATE)
+    assert blocks(check([plan("app:1.24.3")], [live(later.image)], ran(later)))

@@ -164,7 +164,7 @@ class World:
             in_stores=volumes if self.is_protected else (),
         )
 
-    def stop(self):
+    def stop(self, _spared=()):
         self.moment()
         if len(self.off) > 1:
             raise UpdateError("no manager answers")

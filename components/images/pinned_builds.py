@@ -1,0 +1,29 @@
+"""Finds the builds that the lock file replaces with an earlier one."""
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+from components.project import run_options
+
+from .builds.build_context import Context
+from .versions.lock_file import LockFile
+
+
+def apply(
+    contexts_by_stack: Mapping[str, Mapping[str, Context]], lock: LockFile
+) -> dict[str, dict[str, Context]]:
+    """Gives each context the build that an undo has pinned in its place. An edit of its files ends
+    that, except in the undo's own `up`, which must build nothing."""
+    options = run_options.current()
+
+    def pinned(stack: str, key: str, context: Context) -> Context:
+        build = lock.own(stack).builds.get(f"{stack}_{key}")
+        is_undo = options.is_undoing and options.updating == stack
+        if build and (is_undo or any(map(build.replaces, (context.digest, *context.former)))):
+            return replace(context, pinned=build.image)
+        return context
+
+    return {
+        stack: {key: pinned(stack, key, context) for key, context in stack_contexts.items()}
+        for stack, stack_contexts in contexts_by_stack.items()
+    }

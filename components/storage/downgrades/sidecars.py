@@ -1,0 +1,18 @@
+"""Recognizes the programs that cannot migrate another service's data. Does no I/O.
+
+Any other program may be the client of a database, whose volume it does not mount.
+"""
+
+import re
+
+from components.compose.image_references import untagged
+
+_PROXIES_AND_CACHES = re.compile(
+    r"nginx(-unprivileged)?|caddy|traefik|haproxy|varnish|envoy|cloudflared|oauth2-proxy"
+    r"|redis|valkey|keydb|memcached"
+)
+
+
+def is_proxy_or_cache(image: str) -> bool:
+    """Returns whether the image has the name of a well-known proxy or cache."""
+    return bool(image and _PROXIES_AND_CACHES.fullmatch(untagged(image).rpartition("/")[2]))

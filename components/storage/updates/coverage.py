@@ -1,0 +1,96 @@
+"""Decides which of a stack's data gets a pre-update backup. Does no I/O."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Self
+
+from components.compose import Mount, Service, StackSpec, storage
+from components.images.versions.lock_file import StackLock
+from components.placement.constraints import names_one_phone
+from components.storage.downgrades import downgrade_inputs, sidecars
+from components.storage.volumes import consent
+from components.storage.volumes.consent import Consent
+
+
+@dataclass(frozen=True, kw_only=True)
+class BoundFolder:
+    """A written bind mount of a service that runs on one phone. Its ``path`` may have a secret, so
+    messages use its ``name``."""
+
+    name: str
+    service: Service
+    path: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class Coverage:
+    """The data that a stack writes, except that which its label ``cloudlet.accept`` leaves out."""
+
+    stack: str
+    volumes: Sequence[str]
+    """The volumes that have a primary phone."""
+    folders: Sequence[BoundFolder]
+    lacking: Mapping[str, str]
+    """The names of all other data, each with the reason why it can get no backup."""
+
+    @classmethod
+    def of(cls, spec: StackSpec) -> Self:
+        written, phrases = [*_written(spec)], Consent.of(spec).phrases
+        waived = {
+            mount.source for name, _, mount in written if consent.never_backed_up(name) in phrases
+        }
+        volumes, folders, lacking = set[str](), list[BoundFolder](), dict[str, str]()
+        for name, service, mount in (one for one in written if one[2].source not in waived):
+            if mount.source in service.pinned_volumes:
+                volumes.add(mount.source)
+            elif not storage.is_local_data(mount):
+                lacking[name] = "is on network storage"
+            elif storage.leaves_volume(service.labels):
+                # The user has said that the service can do without these files.
+                continue
+            elif mount.type == "bind" and _has_one_phone(service):
+                folders.append(BoundFolder(name=name, service=service, path=mount.source))
+            else:
+                lacking[name] = "does not have one primary phone"
+        return cls(stack=spec.name, volumes=sorted(volumes), folders=folders, lacking=lacking)
+
+    @property
+    def names(self) -> list[str]:
+        """The names of the data that gets a backup, for the plan."""
+        return [*self.volumes, *(folder.name for folder in self.folders)]
+
+    @property
+    def phrases(self) -> list[str]:
+        """The words with which the user leaves each part of the data out."""
+        names = [*(_short(self.stack, name) for name in self.names), *self.lacking]
+        return [*map(consent.never_backed_up, names)]
+
+
+def is_sidecar(service: Service) -> bool:
+    """Returns whether no version of the service can change the format of any data."""
+    has_data = any(map(_is_written_data, service.mounts))
+    return not (service.build or has_data) and sidecars.is_proxy_or_cache(service.image)
+
+
+def _written(spec: StackSpec) -> Iterator[tuple[str, Service, Mount]]:
+    """Yields the mounts of written data, each with its name in the label ``cloudlet.accept``."""
+    own = {one.service for one in downgrade_inputs.planned(spec, {}, StackLock())}
+    for key, service in spec.services.items():
+        for mount in filter(_is_written_data, service.mounts):
+            if f"{spec.name}_{key}" in own:
+                name = f"{key}:{mount.target}" if mount.type == "bind" else mount.source
+                yield _short(spec.name, name), service, mount
+
+
+def _short(stack: str, name: str) -> str:
+    return name.removeprefix(f"{stack}_")
+
+
+def _is_written_data(mount: Mount) -> bool:
+    is_remote = storage.is_remote(mount.volume_driver, mount.volume_driver_options)
+    return not mount.read_only and (is_remote or storage.is_local_data(mount))
+
+
+def _has_one_phone(service: Service) -> bool:
+    is_named = any(map(names_one_phone, service.placement.constraints))
+    return bool(service.pinned_volumes or service.pinned_folders) or is_named

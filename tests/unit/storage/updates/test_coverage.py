@@ -1,0 +1,118 @@
+"""Which data gets a backup before a new image, and which edits need none, in an imitated lab."""
+
+from dataclasses import replace
+
+import pytest
+
+from cloudlet.operations.updates import undo
+from tests.unit.storage.updates.test_plain_up import APP, NEW, OLD, OTHER, Lab
+
+ON_A = {"placement": {"constraints": ["node.labels.cloudlet.phone == a"]}}
+NFS = {"driver_opts": {"type": "nfs", "o": "addr=192.0.2.1", "device": ":/files"}}
+
+
+@pytest.fixture
+def lab(tmp_path, monkeypatch):
+    return Lab(tmp_path, monkeypatch)
+
+
+def bind(lab, release, stack="y", path="/srv/data", **deploy):
+    mount = {"type": "bind", "source": path, "target": "/data", "bind": {"create_host_path": False}}
+    web = {"image": f"{APP}:1.{release}.0", "volumes": [mount], "deploy": ON_A | deploy}
+    lab.stacks[stack] = {"services": {"web": web}}
+    lab.said.clear()
+    return lab.up()
+
+
+def test_a_bind_mount_returns_after_a_crash_and_after_an_undo(lab):
+    bind(lab, 0)
+    folder = lab.data("/srv/data")
+    folder.rows.add("old")
+    lab.breaks(1)
+    assert (bind(lab, 1), folder.schema, folder.rows) == (1, 0, {"old"})
+    assert (bind(lab, 2), folder.schema) == (0, 2)
+    folder.rows.add("new")
+    undo.undo(lab.application("y"), yes=True)
+    assert (lab.up(), folder.schema, folder.rows) == (0, 0, {"old"})
+    kept = [it.rows for it in lab.machines["a"].volumes.values() if "undone" in it.purpose]
+    assert kept == [{"old", "new"}]
+
+
+def test_a_folder_that_another_stack_writes_holds_a_new_image_back(lab):
+    assert (bind(lab, 0), bind(lab, 0, "z", "/srv/data/films")) == (0, 0)
+    assert (bind(lab, 1), lab.data("/srv/data").schema) == (1, 0)
+    assert "would take back what z_web writes there" in lab.text
+    assert '"web:/data without backup"' in lab.text
+    assert bind(lab, 1, labels={"cloudlet.accept": "web:/data without backup"}) == 0
+
+
+def test_network_storage_holds_a_new_image_back_until_one_label_accepts_it_for_good(lab):
+    def deploy(release, **keys):
+        lab.write(release, **keys)
+        lab.stacks["x"]["services"]["sync"] = {
+            "image": f"{OTHER}:1.0.0",
+            "volumes": ["share:/share"],
+        }
+        lab.stacks["x"]["volumes"]["share"] = NFS
+        return lab.up()
+
+    def wanted(spec, service):
+        """No imitated phone has the share."""
+        return Lab._wanted(
+            lab, spec, replace(service, mounts=()) if service.name == "sync" else service
+        )
+
+    lab._wanted = wanted
+    lab.releases.publish(OTHER)
+    assert (deploy(0), deploy(1), lab.up(force="x"), lab.state) == (0, 1, 1, OLD)
+    accepted = lab.accepting()
+    assert (deploy(1, **accepted), lab.state) == (0, NEW)
+    assert (deploy(2, **accepted), lab.copies) == (0, [("before-update", 1, {"old"})])
+
+
+def test_a_volume_that_never_fits_needs_only_one_label(lab):
+    lab.machines["b"].free = 1
+    assert (lab.deploy(1), '"data without backup"' in lab.text) == (1, True)
+    label = {"labels": {"cloudlet.accept": "data without backup"}}
+    assert [lab.deploy(release, deploy=label) for release in (1, 2)] == [0, 0]
+    assert (lab.deploy(1, deploy=label), "older version" in lab.text) == (1, True)
+
+
+@pytest.mark.parametrize(
+    ("image", "volumes", "is_harmless"),
+    [
+        ("acme/nginx", [], True),
+        ("acme/redis", [], True),
+        ("acme/redis", ["cache:/data"], False),
+        # It may migrate the database of another service.
+        ("acme/wiki", [], False),
+    ],
+)
+def test_only_a_proxy_or_cache_without_data_changes_its_tag_freely(
+    lab, image, volumes, is_harmless
+):
+    def deploy(release):
+        side = {"image": f"{image}:1.{release}.0", "volumes": volumes}
+        lab.stacks["x"]["services"]["side"] = side
+        lab.stacks["x"]["volumes"]["cache"] = {}
+        return lab.up()
+
+    for _ in range(2):
+        lab.releases.publish(image)
+    assert (deploy(0), deploy(1)) == (0, 0)
+    assert (not lab.copies, not lab.starts, deploy(0) == 0) == (is_harmless,) * 3
+
+
+def test_an_undo_after_a_new_proxy_leaves_the_data_and_the_applications_backup(lab):
+    for _ in range(2):
+        lab.releases.publish("acme/nginx")
+    lab.deploy(1)
+    for release in (0, 1):
+        lab.time += 600
+        lab.stacks["x"]["services"]["side"] = {"image": f"acme/nginx:1.{release}.0"}
+        lab.up()
+    lab.command(undo.undo)
+    assert (lab.releases.number(lab.tasks["x_side"][0]), lab.state) == (0, NEW)
+    lab.starts = []
+    undo.undo(lab.application("x"), yes=True, service="x_web")
+    assert lab.state == OLD
