@@ -123,6 +123,59 @@ class TestBuildsOnData:
         assert notes.serves("1.0", 1) >= {*notes.written} != set()
 
 
+class Beside(Notes):
+    """The built `worker` starts first, beside the application `web`, which keeps its image."""
+
+    def __init__(self, own_stack):
+        super().__init__(own_stack)
+        app.release(image := app.new_repository(), "1.0", 1)
+        web = app.COMPOSE["services"]["web"] | {"image": f"{image}:1.0"}
+        deploy = app.QUICK | {"update_config": {"order": "start-first"}}
+        worker = {"build": self.name, "init": True, "deploy": deploy}
+        own_stack.write(json.dumps(app.COMPOSE | {"services": {"web": web, "worker": worker}}))
+
+    def release(self, program):
+        (self.code / "app.sh").write_text(program)
+        return self.up()
+
+    def container(self, service):
+        return self.lab.on(PHONE, f"docker ps -q -f name={self.name}_{service}").strip()
+
+    def program(self):
+        return self.lab.on(PHONE, f"docker exec {self.container('worker')} cat /app.sh").strip()
+
+    def has_all_rows(self):
+        return {row.partition(":")[2] for row in app.rows()} >= {*self.written} != set()
+
+
+@pytest.fixture(scope="class")
+def beside(lab, own_stack):
+    built_images.ensure_builder()
+    start_without_lock_file(lab)
+    change_settings(lab, registry={"phone": PHONE})
+    made = Beside(own_stack)
+    made.release("sleep 1d").ok()
+    app.write_rows()
+    return made
+
+
+class TestStartFirst:
+    def test_a_build_goes_back_to_todays_data_while_the_application_runs(self, lab, beside):
+        web = beside.container("web")
+        with beside.in_use():
+            assert "its data is backed up" in beside.release("sleep 2d").ok().output
+            app.update(lab, beside.name, "--undo", "--keep-data", "--yes").ok()
+        assert (beside.program(), beside.container("web")) == ("sleep 1d", web)
+        assert beside.has_all_rows()
+
+    def test_a_build_that_crashes_takes_no_row_back(self, beside):
+        web = beside.container("web")
+        with beside.in_use():
+            assert beside.release("exit 1").status
+        assert (beside.program(), beside.container("web")) == ("sleep 1d", web)
+        assert beside.has_all_rows()
+
+
 def backup_of(notes):
     """The newest copy of the volume with the rows."""
     return max(it for it in app.set_aside(notes.lab, PHONE) if it.startswith(f"{notes.name}_data"))
