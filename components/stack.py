@@ -108,6 +108,7 @@ class Stack(pulumi.ComponentResource):
             objects,
             early,
             gate=gate,
+            stateless_gate=None if gate else swarm.storage.gates.add_stateless(spec),
             own_gate=args.gate,
             volume_labels=[labels] if args.volume_labels is None else [labels, args.volume_labels],
         )

@@ -373,6 +373,8 @@ class ImageVolumes:
     paths: tuple[str, ...] = ()
     image: str = ""
     definition: str = ""
+    declared: tuple[str, ...] = field(default=(), compare=False)
+    """All its ``VOLUME`` paths, if this run has looked them up. The state does not have them."""
 
 
 @dataclass(frozen=True, kw_only=True)

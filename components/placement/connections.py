@@ -40,7 +40,7 @@ def keep_connections(stack: StackSpec) -> StackSpec:
     databases = {
         key
         for key, service in running.items()
-        if _is_database(service) and not service.endpoint_mode
+        if is_database(service) and not service.endpoint_mode
     }
     networks = {name for key in databases for name in _overlays(running[key], stack)}
     changed = {
@@ -55,7 +55,8 @@ def keep_connections(stack: StackSpec) -> StackSpec:
     return replace(stack, services={**stack.services, **changed})
 
 
-def _is_database(service: Service) -> bool:
+def is_database(service: Service) -> bool:
+    """Returns whether the service or its image has the name of a database or a broker."""
     image = untagged(service.image).rpartition("/")[2]
     return any(_DATABASE.fullmatch(name) for name in (image, service.name))
 

@@ -18,6 +18,7 @@ from components.compose.report import one_line
 from .constraints import NODE_LABEL, Node, candidates, suggest_constraint
 from .groups import meets, volume_groups
 from .pipeline import Ingress, has_data, is_single_task, wants_one_writer
+from .shared_data import may_be_only_read
 
 
 def errors(stacks: Collection[StackSpec], ingress: Ingress, nodes: Sequence[Node]) -> list[str]:
@@ -80,18 +81,6 @@ def with_notes(stacks: Mapping[str, StackSpec], nodes: Collection[Node]) -> dict
         advice = sorted(_unpinning_note(name, folder) for folder in read)
         noted[name] = replace(spec, notes=(*spec.notes, *advice))
     return noted
-
-
-def may_be_only_read(folder: DataFolder, spec: StackSpec) -> bool:
-    """Returns whether a mirror could be a release, and nothing shows that a service writes it."""
-    if folder.role is not FolderRole.MIRROR or not folder.may_be_release or folder.is_chosen:
-        return False
-    mounts = (mount for service in spec.services.values() for mount in service.mounts)
-    # Whoever writes :ro at one mount has left it out at the others on purpose.
-    is_marked = any(mount.read_only for mount in mounts if mount.source == folder.volume)
-    # Applications keep caches and uploads in their project's folder.
-    is_project = folder.path == "."
-    return not (folder.is_written and (is_marked or is_project or folder.shared_files))
 
 
 def _unpinning_note(stack: str, folder: DataFolder) -> str:

@@ -23,6 +23,7 @@ from components.compose.keys.labels import is_on
 from components.compose.model import services_by_name
 from components.config.model import Routing
 
+from . import shared_data
 from .connections import keep_connections
 from .constraints import names_one_phone
 
@@ -168,6 +169,7 @@ def add_guards(
     stacks: Mapping[str, StackSpec], reserved_ports: Iterable[int] = ()
 ) -> dict[str, StackSpec]:
     """Adds an unused host port to each service whose tasks must never run together on one phone."""
+    stacks = {name: _stop_writers_first(stack) for name, stack in stacks.items()}
     services = _by_swarm_name(stacks)
     taken = {*reserved_ports}
     for service in services.values():
@@ -178,6 +180,20 @@ def add_guards(
             services[name] = replace(service, guard_port=_free_port(name, taken))
             taken.add(services[name].guard_port)
     return _with_services(stacks, services)
+
+
+def _stop_writers_first(stack: StackSpec) -> StackSpec:
+    """Replaces ``start-first`` for each service whose old task would still write its data."""
+    services, notes = dict(stack.services), list(stack.notes)
+    for key, service in stack.services.items():
+        if needs_guard(service) and _starts_first(service) and shared_data.sources(service, stack):
+            services[key] = _stop_first(service)
+            notes.append(
+                f"stacks.{stack.name}: services.{key}: uses order: stop-first instead of "
+                "start-first, because its old and its new task would write the same files; if it "
+                f'is made for that, write {ONE_WRITER_LABEL}: "false" under deploy.labels'
+            )
+    return replace(stack, services=services, notes=tuple(notes))
 
 
 def needs_guard(service: Service) -> bool:

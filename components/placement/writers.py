@@ -1,23 +1,26 @@
 """Finds the tasks that would write to the same local files. Does no I/O.
 
-Among its own tasks, every service counts: any application may keep a SQLite file in its volume, and
-nothing in a compose file shows that. Different services often share uploads, so among them only the
-servers of well-known databases count.
+Replicas often share uploads or code, so only a database counts. This module knows one by what the
+compose file says; ``storage/volumes/shared_databases.py`` looks for its files on the phones.
 """
 
 import posixpath
 import re
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import PurePosixPath
 
 from components.compose import Service, StackSpec, storage
+from components.compose.folders import folder_kinds
 from components.compose.identifiers import ONE_WRITER_LABEL
 from components.compose.image_references import untagged
+from components.compose.model import Mount
 from components.compose.secret_places import masked
 
-from .diagnostics import may_be_only_read
-from .pipeline import needs_guard, tasks_overlap, wants_one_writer
+from . import shared_data
+from .connections import is_database
+from .pipeline import needs_guard, wants_one_writer
 
 # By the name of an official image: the programs of its server, the option that names its folder for
 # data, and the default folder.
@@ -29,19 +32,104 @@ _SERVERS = {
 }
 # From this version on, PostgreSQL's image has a default folder for each major version.
 _FIRST_WITH_OWN_FOLDER = 18
+_POSTGRES_PARENT = "/var/lib/postgresql"
+_SQLITE_SETTING = re.compile(r"^sqlite|/.*\.(db|sqlite3?)($|\?)", re.IGNORECASE)
+
+
+@dataclass(frozen=True, kw_only=True)
+class SharedFolder:
+    """The folder ``subpath`` of a volume or bind mount, which the replicas of ``service`` write.
+    If it has a ``twin``, that service runs the same program on the folder."""
+
+    service: Service
+    source: str
+    subpath: str = ""
+    twin: str = ""
 
 
 def refusals(spec: StackSpec, others: Iterable[StackSpec] = ()) -> list[str]:
     """Returns a line for each service that the stack must not start as it is written, because two
-    of its tasks would share local data. ``spec`` comes from ``place`` or ``add_guards``. The
-    ``others`` may have a second server for one of its databases."""
+    tasks would share a database. ``spec`` comes from ``place`` or ``add_guards``. The ``others``
+    may have a second server for one of its databases."""
     lines = [
-        _refusal(spec.name, service, data)
-        for service in spec.services.values()
-        if _runs_two_tasks(service) and (data := _shared_data(service, spec))
+        refusal_for(folder, spec, "is meant for a database")
+        for folder in _of_replicas(spec)
+        if _keeps_database(folder.service)
     ]
     stacks = {other.name: other for other in (*others, spec)}.values()
-    return [*masked([*lines, *_second_servers(spec, stacks)], stacks)]
+    return [*masked([*dict.fromkeys(lines), *_second_servers(spec, stacks)], stacks)]
+
+
+def shared_folders(spec: StackSpec, others: Iterable[StackSpec] = ()) -> list[SharedFolder]:
+    """Returns the folders of the stack that must not have a database's files."""
+    stacks = {other.name: other for other in (*others, spec)}.values()
+    return [*_of_replicas(spec), *_of_twins(spec, stacks)]
+
+
+def refusal_for(folder: SharedFolder, spec: StackSpec, reason: str) -> str:
+    """Returns the refusal for a folder. ``reason`` continues a sentence about that folder."""
+    paths = {one.volume: one.path for one in spec.data_folders}
+    place = f"stacks.{spec.name}: services.{folder.service.name}"
+    data = f"{paths.get(folder.source, folder.source)} at the same time, and it {reason}"
+    label = (
+        f'if the service is made for this, write {ONE_WRITER_LABEL}: "false" under deploy.labels'
+    )
+    if folder.twin:
+        return (
+            f"{place}: this service and {folder.twin} run the same program, and can write to "
+            f"{data}. That destroys a database. Give each its own volume; or, {label}"
+        )
+    return (
+        f"{place}.deploy: with replicas: {folder.service.replicas}, two tasks can write to {data}. "
+        "That destroys a database. Write replicas: 1 (or placement.max_replicas_per_node: 1, for "
+        f"separate data on each phone); or add :ro to a mount that is only read; or, {label}"
+    )
+
+
+def _of_replicas(spec: StackSpec) -> Iterator[SharedFolder]:
+    for service in spec.services.values():
+        # A mistake in the file must not keep its owner from stopping the service.
+        if needs_guard(service) and storage.shares_a_phone(service) and not service.stopped:
+            sources = shared_data.sources(service, spec)
+            for mount in service.mounts:
+                if mount.source in sources and not mount.read_only:
+                    yield SharedFolder(service=service, source=mount.source, subpath=_inner(mount))
+
+
+def _of_twins(spec: StackSpec, stacks: Iterable[StackSpec]) -> Iterator[SharedFolder]:
+    services = {f"{one.name}_{key}": it for one in stacks for key, it in one.services.items()}
+    for key, service in spec.services.items():
+        for name, other in services.items():
+            if name != f"{spec.name}_{key}" and _program(other) == _program(service):
+                for source, subpath in sorted(_pinned_folders(service) & _pinned_folders(other)):
+                    yield SharedFolder(service=service, source=source, subpath=subpath, twin=name)
+
+
+def _program(service: Service) -> object:
+    """Returns what decides which files a service's program uses."""
+    paths = {name: value for name, value in service.environment.items() if value.startswith("/")}
+    return untagged(service.image), service.entrypoint, service.command, paths
+
+
+def _pinned_folders(service: Service) -> set[tuple[str, str]]:
+    if not (service.started_replicas and wants_one_writer(service)):
+        return set()
+    mounts = (one for one in service.mounts if one.source in service.pinned_volumes)
+    return {(mount.source, _inner(mount)) for mount in mounts if not mount.read_only}
+
+
+def _inner(mount: Mount) -> str:
+    return str(_normalized(mount.volume_subpath)).lstrip("/")
+
+
+def _keeps_database(service: Service) -> bool:
+    """Whether the compose file shows a database. A new volume has no files that would."""
+    return (
+        is_database(service)
+        or bool(_data_folders(service))
+        or any(folder_kinds.is_database(mount.target) for mount in service.mounts)
+        or any(_SQLITE_SETTING.search(value) for value in service.environment.values())
+    )
 
 
 def _second_servers(spec: StackSpec, stacks: Iterable[StackSpec]) -> Iterator[str]:
@@ -57,7 +145,7 @@ def _second_servers(spec: StackSpec, stacks: Iterable[StackSpec]) -> Iterator[st
                 yield (
                     f"stacks.{spec.name}: services.{key}: this service and {other} would both run "
                     f"the database in {min(shared)[0]}, which destroys it. Give each its own "
-                    "volume, or remove one of them"
+                    "volume, or remove one of them. If one is no server, add :ro to its mount"
                 )
 
 
@@ -78,8 +166,7 @@ def _databases(service: Service) -> set[tuple[str, PurePosixPath]]:
 
 def _data_folders(service: Service) -> list[str]:
     """Returns the folders of its container in which a database server may keep its data."""
-    name = untagged(service.image).rpartition("/")[2]
-    if name not in _SERVERS or service.entrypoint:
+    if not (name := _server_kind(service)) or service.entrypoint:
         return []
     programs, option, default = _SERVERS[name]
     command = service.command or programs[:1]
@@ -91,12 +178,31 @@ def _data_folders(service: Service) -> list[str]:
     return _postgres_folders(service, default) if name == "postgres" else [default]
 
 
+def _server_kind(service: Service) -> str:
+    """Returns the official image on which the service's image may be based. Others, such as
+    pgvector, keep its folder for data and its settings."""
+    if (name := _image_name(service)) in _SERVERS:
+        return name
+    targets = {str(_normalized(mount.target)) for mount in service.mounts}
+    if _POSTGRES_PARENT in targets or service.environment.get("PGDATA"):
+        return "postgres"
+    # MariaDB's entry has the programs of MySQL, too.
+    kinds = {folder: kind for kind, (_, _, folder) in _SERVERS.items()}
+    return next((kind for folder, kind in kinds.items() if folder in targets), "")
+
+
+def _image_name(service: Service) -> str:
+    return untagged(service.image).rpartition("/")[2]
+
+
 def _postgres_folders(service: Service, default: str) -> list[str]:
     if folder := service.environment.get("PGDATA"):
         return [folder]
     major = re.match(r":(\d+)", service.image.removeprefix(untagged(service.image)))
+    # The tag of a different image may be the version of an extension.
+    major = major if _image_name(service) == "postgres" else None
     number = int(major[1]) if major else _FIRST_WITH_OWN_FOLDER
-    own = f"/var/lib/postgresql/{number}/docker"
+    own = f"{_POSTGRES_PARENT}/{number}/docker"
     if not major:
         # A digest, or a tag such as `latest`, may stand for either kind of image.
         return [default, own]
@@ -105,38 +211,3 @@ def _postgres_folders(service: Service, default: str) -> list[str]:
 
 def _normalized(path: str) -> PurePosixPath:
     return PurePosixPath(posixpath.normpath(f"/{path.lstrip('/')}"))
-
-
-def _runs_two_tasks(service: Service) -> bool:
-    # A mistake in the file must not keep its owner from stopping the service.
-    is_off = service.stopped or (service.mode != "global" and not service.replicas)
-    return needs_guard(service) and tasks_overlap(service) and not is_off
-
-
-def _shared_data(service: Service, spec: StackSpec) -> list[str]:
-    """Returns the service's written data, with a mounted folder under its path in the file."""
-    paths = {folder.volume: folder.path for folder in spec.data_folders}
-    code = {folder.volume for folder in spec.data_folders if may_be_only_read(folder, spec)}
-    return [
-        paths.get(source, source)
-        for source in storage.writable_sources(service)
-        if source not in code and not storage.is_name_of_one_task(source)
-    ]
-
-
-def _refusal(stack: str, service: Service, data: list[str]) -> str:
-    policies = {"update_config": service.update, "rollback_config": service.rollback}
-    first = [key for key, policy in policies.items() if policy.order == "start-first"]
-    asked = [f"{key}.order: start-first" for key in first]
-    remedies = [f"{key}.order: stop-first" for key in first]
-    if storage.shares_a_phone(service):
-        asked.append(f"replicas: {service.replicas}")
-        remedies.append(
-            "replicas: 1 (or placement.max_replicas_per_node: 1, for separate data on each phone)"
-        )
-    return (
-        f"stacks.{stack}: services.{service.name}.deploy: with {' and '.join(asked)}, two tasks "
-        f"can write to {', '.join(data)} at the same time, also after a wifi drop. That destroys a "
-        f"database. Write {' and '.join(remedies)}; or add :ro to a mount that is only read; or, "
-        f'if the service is made for this, write {ONE_WRITER_LABEL}: "false" under deploy.labels'
-    )

@@ -105,8 +105,15 @@ class EarlyStarts:
         for key, network in self._networks.items():
             _set_when_known(self._cleared[network.name], ids[key])
 
-    def prepare(self, spec: pulumi.Input[ServiceSpec], login: pulumi.Input[str]) -> EarlyStart:
-        after = [self._has_images, self._may_run_tasks, *self._cleared.values()]
+    def prepare(
+        self,
+        spec: pulumi.Input[ServiceSpec],
+        login: pulumi.Input[str],
+        gates: Sequence[pulumi.Input[pulumi.Resource]] = (),
+    ) -> EarlyStart:
+        has_passed = Event()
+        _set_when_known(has_passed, pulumi.Output.from_input([*gates]).apply(lambda _: ""))
+        after = [self._has_images, self._may_run_tasks, has_passed, *self._cleared.values()]
         return EarlyStart(spec=spec, login=login, access=self._access, after=after)
 
 

@@ -58,6 +58,7 @@ class StackServices:
         early: EarlyStarts,
         *,
         gate: Gate | None,
+        stateless_gate: Gate | None,
         own_gate: Gate | None,
         volume_labels: Sequence[_Dependency],
     ) -> None:
@@ -69,6 +70,8 @@ class StackServices:
         self._gates = {key: [guard] for key, guard in gate(references).items()} if gate else {}
         own: Mapping[str, _Dependency] = own_gate(references) if own_gate else {}
         self._own_gates = {key: [resource] for key, resource in own.items()}
+        late: Mapping[str, _Dependency] = stateless_gate(references) if stateless_gate else {}
+        self._stateless_gates = {key: [resource] for key, resource in late.items()}
         self._backed_up = coverage.Coverage.of(spec).names if gate else []
         self._known_secrets = sorted((scope.secret_values | secret_marks.searchable(spec)) - {""})
         self._started: dict[str, _Dependency] = {}
@@ -82,14 +85,18 @@ class StackServices:
         scope, full = self._scope, self._swarm_name(service)
         needs = self._needs(service)
         gate = [*self._gates.get(full, ()), *self._own_gates.get(full, ())]
+        before_tasks = self._stateless_gates.get(full, [])
+        # A first `up` replaces no service, and creates the idle ones while the phones join.
+        if scope.after is scope.swarm:
+            gate += before_tasks
         if full in run_options.current().long_starts.split():
             service = updating.with_long_start_period(service)
         # The docker provider waits for two seconds after it creates a network or a service. So both
         # are created in parallel, and only the rollout attaches the service to its networks.
-        after = [*gate, *needs, *self._objects.networks, self._objects.before_tasks]
+        after = [*gate, *before_tasks, *needs, *self._objects.networks, self._objects.before_tasks]
         service_id: pulumi.Input[str] = ""
         if not service.mode.endswith("job"):
-            early = None if needs else self._early_start(service)
+            early = None if needs else self._early_start(service, before_tasks)
             made, service_id = self._idle_service(service, gate, early)
             after.append(made)
         spec = self._spec(service, self._objects.references)
@@ -120,12 +127,12 @@ class StackServices:
             *self._scope.links.awaited(self._scope.spec.name, service),
         ]
 
-    def _early_start(self, service: Service) -> EarlyStart | None:
+    def _early_start(self, service: Service, after: Sequence[_Dependency]) -> EarlyStart | None:
         if not may_start_early(service):
             return None
         by_name = replace(self._objects.references, networks=self._network_names)
         spec = self._scope.placeholders.fill_each(self._spec(service, by_name), service)
-        return self._early.prepare(spec, self._images.login(service))
+        return self._early.prepare(spec, self._images.login(service), after)
 
     def _idle_service(
         self, service: Service, gate: Sequence[_Dependency], early: EarlyStart | None

@@ -1,6 +1,6 @@
 """The records of a stack's resources. Does no I/O."""
 
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from components.compose.identifiers import NAMESPACE_LABEL
 
@@ -96,6 +96,15 @@ class DeployedService(ServiceRecord):
     def is_compose(self) -> bool:
         """Whether it has the input ``storage``, even encrypted, as only under `compose:`."""
         return at(self.resource, "inputs.storage") is not None
+
+    @property
+    def may_write_mounts(self) -> bool:
+        """Whether it has a writable volume or bind mount, or its mounts are encrypted."""
+        mounts: Any = None if self.container is None else self.container.get("Mounts", [])
+        return not isinstance(mounts, list) or any(
+            mount.get("ReadOnly") is not True and mount.get("Type") != "tmpfs"
+            for mount in cast("list[Props]", mounts)
+        )
 
     @property
     def image_volumes(self) -> Props | None:

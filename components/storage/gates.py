@@ -31,6 +31,7 @@ from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of
 from components.services.stack_order import StackOrder, in_dependency_order
 from components.state import identities
+from components.state.stacks import DeployedService
 from components.state.storage import DeployedVolumes
 
 from .cluster import Cluster
@@ -129,11 +130,26 @@ class Gates:
             for line in two_writers:
                 pulumi.warn(f"{line}. Until then, `up` holds {stack} back")
             folder_gate.announce(spec)
+        return self._gate(stack, partial(self._decide, stack))
+
+    def add_stateless(self, spec: StackSpec) -> Gate | None:
+        """Returns the check of a stack for which :meth:`add` has none. It may have had data."""
+
+        async def decide(services: Collection[str]) -> _Block:
+            refusal = (await self._check_paths(spec)).refusal
+            return _Block(services={*services}, reasons=[refusal]) if refusal else _Block()
+
+        return None if spec.name in PROXY_STACKS else self._gate(spec.name, decide)
+
+    def _gate(
+        self, stack: str, decide: Callable[[Mapping[str, pulumi.Input[str]]], Awaitable[_Block]]
+    ) -> Gate:
+        if not self._is_real:
             # A saved plan must have the same dependencies as its `up`.
             return lambda images: dict.fromkeys(images, self._swarm.end)
 
         def gate(images: Mapping[str, pulumi.Input[str]]) -> dict[str, pulumi.Output[Any]]:
-            self._blocks[stack] = asyncio.ensure_future(self._decide(stack, images))
+            self._blocks[stack] = asyncio.ensure_future(decide(images))
             failure = self._failures[stack] = asyncio.ensure_future(self._fail_if_held(stack))
             # As an Output, so that Pulumi waits for it, and reports its errors.
             pulumi.Output.from_input(self._end_incomplete_trial(stack))
@@ -170,10 +186,15 @@ class Gates:
         doubt = await self._check_volumes(spec)
         starting = {name: image for name, image in images.items() if name not in doubt.services}
         planned = downgrade_inputs.planned(spec, await resolved(starting), lock)
-        ruling = await self._check_versions(spec, planned) if _has_versions(spec) else Ruling()
+        if _has_versions(spec):
+            ruling = await self._check_versions(spec, planned)
+        else:
+            ruling = await self._check_paths(spec)
         # The version check comes first: it detects a service that would switch to an empty volume.
         if not (doubt.services or ruling.refusal or ruling.question):
             ruling = await self.folders.check_releases(spec) or await self.folders.bring(stack)
+        if not (doubt.services or ruling.refusal or ruling.question):
+            ruling = await self._check_writers(spec)
         if ruling.refusal or ruling.question:
             reasons = [*doubt.reasons, ruling.refusal or "The question follows below."]
             return await self._block_all(stack, images, reasons, ruling.question)
@@ -251,6 +272,25 @@ class Gates:
         for warning in decision.ruling.warnings:
             pulumi.warn(warning)
         return decision.ruling
+
+    async def _check_paths(self, spec: StackSpec) -> Ruling:
+        """Asks the phones only if the state does not show that the services have no data."""
+        if spec.name in PROXY_STACKS:
+            return Ruling()
+        state = await in_thread(program_state.reader())
+        stateless = {one.name for one in DeployedService.all(state) if not one.may_write_mounts}
+        if self._of(spec.name) <= stateless:
+            return Ruling()
+        ruling = await in_thread((await self._data_check).check_paths, spec)
+        for warning in ruling.warnings:
+            pulumi.warn(warning)
+        return ruling
+
+    async def _check_writers(self, spec: StackSpec) -> Ruling:
+        others = [*self._specs.values()]
+        if not writers.shared_folders(spec, others):
+            return Ruling()
+        return await in_thread((await self._data_check).check_writers, spec, others)
 
     async def _stop_removed(self, spec: StackSpec) -> None:
         handed_over = self.handed_over.get(spec.name)

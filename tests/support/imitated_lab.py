@@ -8,6 +8,7 @@ import copy
 import hashlib
 import json
 import os
+import re
 import sys
 from contextlib import nullcontext, suppress
 from dataclasses import asdict, dataclass, field, replace
@@ -40,6 +41,7 @@ from components.images.builds.build_context import Context
 from components.images.upstream import NotFoundError, Upstream
 from components.images.versions import image_lock, lock_file
 from components.images.versions.image_facts import Registries
+from components.placement import writers
 from components.placement.groups import volume_groups
 from components.placement.pipeline import Ingress, place
 from components.project import run_options
@@ -173,6 +175,17 @@ class Machine:
                 if name[0] == "@"
                 else self.volumes[name]
             ).record = text
+
+    def do_written(self, volume, subpath):
+        return "files" if self._files(volume, subpath) else "empty"
+
+    def do_databases(self, volume, subpath, names):
+        files = (it.rpartition("/")[2] for it in self._files(volume, subpath))
+        return "\n".join(it for it in files if re.fullmatch(names, it))
+
+    def _files(self, volume, subpath):
+        rows = map(str, self.volumes.get(volume, Data()).rows)
+        return [it for it in rows if f"{it}/".startswith(f"{subpath}/".lstrip("/"))]
 
     def do_await(self, lines):
         self.awaited = lines
@@ -732,12 +745,20 @@ class ImitatedLab:
         if reasons or own.update:
             self._say("\n".join(reasons) or lock_file.unfinished(spec.name))
             return None
-        planned, decision = downgrade_inputs.planned(spec, self.planned, own), Decision()
+        if two_writers := writers.refusals(spec, self.specs.values()):
+            self._say("\n".join(two_writers))
+            return None
+        planned = downgrade_inputs.planned(spec, self.planned, own)
         if downgrade_inputs.has_data(spec):
             decision = data_check.check(spec, planned)
+        else:
+            decision = Decision(ruling=data_check.check_paths(spec))
         for line in filter(None, [*decision.ruling.warnings, decision.ruling.refusal]):
             self._say(line)
         if decision.ruling.refusal or not self._import(spec):
+            return None
+        if refusal := data_check.check_writers(spec, self.specs.values()).refusal:
+            self._say(refusal)
             return None
         data_check.stop_removed(spec, self._handed_over())
         return decision

@@ -1,190 +1,185 @@
-"""Detects a service that would leave its data behind, as after a rename. Does no I/O."""
+"""Detects a service that would no longer find its data where it last had it. Does no I/O.
 
-import posixpath
-from collections.abc import Collection, Iterator, Mapping, Sequence
+At each path, it compares what the service last had with what it is about to get.
+"""
 
-from components.images.versions.release_order import is_same_application
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import dataclass
 
-from .image_history import History, ImageRecord
-from .version_model import (
-    BIND_MOUNT,
-    Abandoned,
-    DeployedService,
-    Displaced,
-    PlannedService,
-    RetiredTwin,
-    VolumeState,
-)
+from . import data_paths, last_mounts
+from .data_paths import Backing, DataPath
+from .image_history import History, is_same_image
+from .last_mounts import LastMounts, Surroundings, paths_of
+from .version_model import Abandoned, Displaced, PlannedService, RetiredTwin, VolumeState
+
+_NEW = VolumeState(is_empty=True)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Lookups:
+    """The questions that only some edits raise. Each answer is ``None`` if it is unknown.
+
+    ``has_files`` tells whether a service has written files into a folder of a volume, and
+    ``declared_by`` returns the ``VOLUME`` paths of an image that has run on a volume.
+    """
+
+    has_files: Callable[[str, str], bool | None] = lambda _volume, _folder: None
+    declared_by: Callable[[str, str], Collection[str] | None] = lambda _image, _volume: None
+
+
+NO_LOOKUPS = Lookups()
 
 
 def find(
-    planned: Sequence[PlannedService],
-    deployed: Sequence[DeployedService],
-    volumes: Mapping[str, VolumeState],
-    declared: Collection[str],
-) -> Iterator[Abandoned]:
-    """Yields a finding for each volume that may have the data of a ``planned`` service."""
-    for service in planned:
-        before = _last_mounts(service, planned, deployed, volumes, declared)
-        yield from _abandoned(service, before, volumes)
-        yield from _returned(service, deployed, volumes, declared)
-        yield from _unbound(service, deployed, volumes)
+    lab: Surroundings, lookups: Lookups = NO_LOOKUPS
+) -> list[Abandoned | Displaced | RetiredTwin]:
+    """Returns a finding for each path at which a planned service would miss its data."""
+    risks: list[Abandoned | Displaced] = []
+    twins: list[RetiredTwin] = []
+    for service in lab.planned:
+        for last in last_mounts.find(service, lab):
+            findings = _Comparison(service=service, last=last, lab=lab, lookups=lookups).findings()
+            if not last.is_retired:
+                risks += findings
+            elif last.service == service.service:
+                # The user has given that data up, unless the files still ask for it.
+                risks += (one for one in findings if _asks_for_data(one, lab))
+            else:
+                left = (one for one in findings if isinstance(one, Abandoned))
+                twins += (_as_twin(one) for one in left if _asks_for_data(one, lab))
+    # A more recent predecessor is the one whose data the service should have.
+    explained = {(risk.service, risk.target) for risk in risks}
+    unexplained = (twin for twin in twins if (twin.service, twin.target) not in explained)
+    return [*dict.fromkeys((*risks, *unexplained))]
 
 
-def retired_twins(
-    planned: Sequence[PlannedService],
-    deployed: Sequence[DeployedService],
-    volumes: Mapping[str, VolumeState],
-    declared: Collection[str],
-) -> Iterator[RetiredTwin]:
-    """Yields a finding for each volume that :func:`find` leaves out only because the user has
-    removed its stack in an earlier step."""
-    for service in planned:
-        recent = _last_mounts(service, planned, deployed, volumes, declared)
-        # A more recent predecessor is the one whose data the service should have.
-        explained = {one.volume for one in _abandoned(service, recent, volumes)}
-        before = _last_mounts(service, planned, deployed, volumes, declared, with_retired=True)
-        for one in _abandoned(service, before, volumes):
-            if one.volume not in explained:
-                yield RetiredTwin(
-                    service=one.service,
-                    volume=one.volume,
-                    target=one.target,
-                    old=one.old,
-                    folder=one.folder,
+def _asks_for_data(finding: Abandoned | Displaced, lab: Surroundings) -> bool:
+    """Whether the service still mounts the data's volume, or an empty one in its place."""
+    if isinstance(finding, Displaced):
+        return True
+    volume = finding.volume.partition("/")[0]
+    return (
+        volume == finding.old.partition("/")[0] or lab.volumes.get(volume, VolumeState()).is_empty
+    )
+
+
+def _as_twin(finding: Abandoned) -> RetiredTwin:
+    return RetiredTwin(
+        service=finding.service,
+        volume=finding.volume,
+        target=finding.target,
+        old=finding.old,
+        folder=finding.folder,
+    )
+
+
+@dataclass(frozen=True, kw_only=True)
+class _Comparison:
+    service: PlannedService
+    last: LastMounts
+    lab: Surroundings
+    lookups: Lookups
+
+    def findings(self) -> Iterator[Abandoned | Displaced]:
+        for before in self._data_paths():
+            after = data_paths.at(self._paths, before.target)
+            is_same = before.place == after.place
+            if not is_same and not self._is_replaced(before, after):
+                if self._has_data(before, after):
+                    yield self._finding(before, after)
+            elif is_same and (moved := self._moved_by_image(before)):
+                yield Displaced(
+                    service=self.service.service,
+                    volume=before.place,
+                    old=before.target,
+                    target=moved,
+                    is_by_image=True,
                 )
 
+    @property
+    def _paths(self) -> Sequence[DataPath]:
+        return paths_of(self.service)
 
-def displaced(
-    planned: Sequence[PlannedService],
-    deployed: Sequence[DeployedService],
-    volumes: Mapping[str, VolumeState],
-) -> Iterator[Displaced]:
-    """Yields a finding for each volume with data that a deployed service gets at a different path.
-    A mounted folder does not count, because its files are on the user's computer."""
-    by_name = {service.service: service for service in deployed}
-    for service in planned:
-        before = by_name.get(service.service, service)
-        for name, target in service.mounts.items():
-            old = before.mounts.get(name, target)
-            has_data = not volumes[name].is_empty and name not in service.imports
-            has_moved = posixpath.normpath(old) != posixpath.normpath(target)
-            if has_data and has_moved and name not in (*service.repeated, *before.repeated):
-                yield Displaced(service=service.service, volume=name, old=old, target=target)
+    def _volume(self, path: DataPath) -> VolumeState:
+        return self.lab.volumes.get(path.source, _NEW)
 
+    def _is_unused(self, path: DataPath) -> bool:
+        volume = self._volume(path)
+        return path.backing is Backing.VOLUME and volume.is_empty and not volume.record
 
-def _last_mounts(
-    service: PlannedService,
-    planned: Sequence[PlannedService],
-    deployed: Sequence[DeployedService],
-    volumes: Mapping[str, VolumeState],
-    declared: Collection[str],
-    *,
-    with_retired: bool = False,
-) -> Mapping[str, str]:
-    for candidate in deployed:
-        if candidate.service == service.service:
-            return candidate.mounts
-    recorded = {
-        name: history.target
-        for name, volume in volumes.items()
-        for key, history in volume.record.items()
-        if key == service.service
-        or (
-            key not in declared
-            and (with_retired or not (volume.is_retired or history.is_retired))
-            and _has_run(history, service)
-            and _is_renamed(key, volume.record, planned)
+    def _data_paths(self) -> Iterator[DataPath]:
+        """Yields each mount of the service's data, and each folder in it that a new mount hides."""
+        yield from (path for path in self.last.paths if path.is_data)
+        known = {path.target for path in self.last.paths}
+        for path in self._paths:
+            if path.target not in known and path.backing is not Backing.GIVEN:
+                hidden = data_paths.at(self.last.paths, path.target)
+                if hidden.is_data and hidden.backing is Backing.VOLUME:
+                    yield hidden
+
+    def _is_replaced(self, before: DataPath, after: DataPath) -> bool:
+        """Whether the user has put other files there, such as a copy of the data."""
+        is_mounted = any(path.target == after.target for path in self._paths)
+        if after.backing is Backing.VOLUME:
+            if self._volume(after).is_empty or self._is_stale(after):
+                return False
+            if any(path.source == after.source for path in self.last.paths):
+                return False
+            return not after.subpath or bool(self.lookups.has_files(after.source, after.subpath))
+        if after.backing is Backing.UNSEEN:
+            return is_mounted and before.backing is Backing.UNSEEN
+        return is_mounted and after.backing is Backing.GIVEN
+
+    def _is_stale(self, after: DataPath) -> bool:
+        """Whether the service returns to a volume that it has left, as after `git revert`."""
+        volume = self._volume(after)
+        if volume.is_empty or any(path.source == after.source for path in self.last.paths):
+            return False
+        if self.last.is_deployed:
+            return self.service.service in volume.record
+        was_left = volume.record.get(self.service.service, History()).is_retired
+        return was_left and not self.last.is_retired
+
+    def _has_data(self, before: DataPath, after: DataPath) -> bool:
+        if before.backing is Backing.UNSEEN:
+            return True
+        if self._volume(before).is_empty:
+            return False
+        # A mirrored folder counts here, since a second volume for it is most likely a mistake.
+        is_renamed = after.backing is Backing.VOLUME and not (before.subpath or after.subpath)
+        return is_renamed or self.lookups.has_files(before.source, before.subpath) is not False
+
+    def _finding(self, before: DataPath, after: DataPath) -> Abandoned | Displaced:
+        name, known = self.service.service, {(one.target, one.place) for one in self.last.paths}
+        for path in self._paths:
+            if path.place == before.place and (path.target, path.place) not in known:
+                return Displaced(
+                    service=name, volume=before.place, old=before.target, target=path.target
+                )
+        return Abandoned(
+            service=name,
+            volume=after.place,
+            target=before.target,
+            old=before.place,
+            folder="" if after.subpath else self.service.imports.get(after.source, ""),
+            is_stale=self._is_stale(after),
+            is_empty=after.backing is Backing.VOLUME and self._volume(after).is_empty,
         )
-        if history.target in service.mounts.values()
-        if key == service.service or not any(name in peer.mounts for peer in planned)
-    }
-    renamed = {
-        name: target
-        for candidate in deployed
-        if candidate.service not in declared and is_same_application(candidate.image, service.image)
-        for name, target in candidate.mounts.items()
-    }
-    # These are guesses: the service may have left a volume long ago.
-    targets = service.mounts.values()
-    return {name: target for name, target in (recorded | renamed).items() if target in targets}
 
-
-def _has_run(history: History, service: PlannedService) -> bool:
-    return any(is_same_application(run.image, service.image) for run in history.runs[-1:])
-
-
-def _is_renamed(service: str, record: ImageRecord, planned: Sequence[PlannedService]) -> bool:
-    """Whether the stack of a removed ``service`` had the same applications as the ``planned`` one.
-    Unrelated stacks often share one image, such as that of their database."""
-    stack = service.partition("_")[0]
-    histories = [history for name, history in record.items() if name.startswith(f"{stack}_")]
-    return all(
-        any(_has_run(history, peer) for history in histories)
-        for peer in planned
-        if not peer.is_built
-    )
-
-
-def _abandoned(
-    service: PlannedService, before: Mapping[str, str], volumes: Mapping[str, VolumeState]
-) -> Iterator[Abandoned]:
-    left = _left(service, before, volumes)
-    # The target may change, too, as it does for PostgreSQL 18.
-    unmatched = [name for name in left if before[name] not in service.mounts.values()]
-    for name, target in service.mounts.items():
-        if volumes[name].is_empty and name not in before:
-            for old in [former for former in left if before[former] == target] or unmatched:
-                folder = service.imports.get(name, "")
-                yield Abandoned(
-                    service=service.service, volume=name, target=target, old=old, folder=folder
-                )
-
-
-def _returned(
-    service: PlannedService,
-    deployed: Sequence[DeployedService],
-    volumes: Mapping[str, VolumeState],
-    declared: Collection[str],
-) -> Iterator[Abandoned]:
-    """Finds a service that returns to a former volume, as when a rename is reverted."""
-    # Only the swarm shows which of two filled volumes was used last.
-    before = _last_mounts(service, (), deployed, {}, declared)
-    for name, target in service.mounts.items():
-        volume = volumes[name]
-        if service.service in volume.record and not volume.is_empty and name not in before:
-            for old in (
-                former for former in _left(service, before, volumes) if before[former] == target
-            ):
-                yield Abandoned(
-                    service=service.service, volume=name, target=target, old=old, is_stale=True
-                )
-
-
-def _unbound(
-    service: PlannedService, deployed: Sequence[DeployedService], volumes: Mapping[str, VolumeState]
-) -> Iterator[Abandoned]:
-    """Finds an empty volume in the place of a bind mount, as ``compose:`` makes of ``/srv/data``.
-    The phone's folder counts as having data."""
-    bound = {
-        posixpath.normpath(target)
-        for before in deployed
-        if before.service == service.service
-        for target in before.bound
-    }
-    for name, target in service.mounts.items():
-        if volumes[name].is_empty and posixpath.normpath(target) in bound:
-            folder = service.imports.get(name, "")
-            yield Abandoned(
-                service=service.service, volume=name, target=target, old=BIND_MOUNT, folder=folder
-            )
-
-
-def _left(
-    service: PlannedService, before: Mapping[str, str], volumes: Mapping[str, VolumeState]
-) -> list[str]:
-    return sorted(
-        name
-        for name, target in before.items()
-        if target and name not in service.mounts and name in volumes and not volumes[name].is_empty
-    )
+    def _moved_by_image(self, before: DataPath) -> str:
+        """Returns the ``VOLUME`` that a new image has in place of the one with this data."""
+        declared, image = {*map(data_paths.normalized, self.service.declared)}, self.last.image
+        if not declared or before.target in declared or is_same_image(image, self.service.image):
+            return ""
+        if before.backing is Backing.VOLUME and self._volume(before).is_empty:
+            return ""
+        gets = [data_paths.at(self._paths, target) for target in sorted(declared)]
+        if (former := self.lookups.declared_by(image, before.source)) is None:
+            # Without the old image, only a volume that no service has had shows a new path.
+            gained = [path for path in gets if self._is_unused(path)]
+        else:
+            former = {*map(data_paths.normalized, former)}
+            gained = [one for one in gets if before.target in former and one.target not in former]
+        if not gained or any(path.place == before.place for path in gained):
+            return ""
+        return gained[0].target

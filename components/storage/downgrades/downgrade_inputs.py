@@ -2,19 +2,22 @@
 
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
+from typing import cast
 
 from components.compose import Service, StackSpec, storage
 from components.compose.folders.data_folders import is_release
 from components.compose.identifiers import IMAGE_LABEL, NAMESPACE_LABEL, OWNER_STOPPED_LABEL
+from components.compose.model import ImageVolumes, Mount, MountType
 from components.compose.report import one_line
 from components.images.versions import image_lock, tag_versions
 from components.images.versions.lock_file import StackLock
-from components.remote.swarm_objects import ContainerSpec, ServiceSpec
+from components.remote.swarm_objects import ContainerSpec, MountSpec, ServiceSpec
 from components.services.holds import Hold
-from components.services.one_off import written_data
 from components.services.sending import wants_tasks
 from components.services.specs.docker_spec import constraints_of
 
+from . import data_paths
+from .data_paths import DataPath
 from .image_history import OTHER_DATA, ImageOrigin, is_same_tag
 from .version_model import DeployedService, PlannedService
 
@@ -48,15 +51,15 @@ def planned(spec: StackSpec, images: Mapping[str, str], lock: StackLock) -> list
         name, mounts = f"{spec.name}_{key}", _written_data(spec.name, service)
         if not _is_filler(name, {mount.source: mount.target for mount in service.mounts}):
             image, is_built = images.get(name, ""), service.build is not None
-            sources = [mount.source for mount in service.mounts]
-            repeated = tuple(volume for volume in mounts if sources.count(volume) > 1)
+            files = (file.target for file in (*service.configs, *service.secrets))
             plain = PlannedService(
                 service=name,
                 image=image,
                 mounts=mounts,
                 is_built=is_built,
                 imports=imports,
-                repeated=repeated,
+                paths=data_paths.of_mounts(service.mounts, files),
+                declared=spec.image_volumes.get(key, ImageVolumes()).declared,
             )
             services.append(plain if is_built else _with_origin(plain, service.image, lock))
     return services
@@ -71,17 +74,15 @@ def deployed(specs: Iterable[ServiceSpec]) -> list[DeployedService]:
         image, stack = container.get("Image", NO_IMAGE), labels.get(NAMESPACE_LABEL)
         mounts = written_volumes(container)
         if stack and image != NO_IMAGE and not _is_filler(spec["Name"], mounts):
-            sources = [mount.get("Source") for mount in container.get("Mounts") or ()]
             service = DeployedService(
                 service=spec["Name"],
                 stack=stack,
                 image="" if Hold.UPDATE in labels else image,
                 mounts={**mounts, OTHER_DATA + stack: ""},
                 is_running=spec["Mode"].get("Replicated", {}).get("Replicas") != 0,
-                repeated=tuple(volume for volume in mounts if sources.count(volume) > 1),
+                paths=paths_in(container),
                 is_stopped=OWNER_STOPPED_LABEL in labels and not wants_tasks(spec),
                 is_as_written=is_same_tag(labels.get(IMAGE_LABEL, ""), image),
-                bound=tuple(one["Target"] for one in written_data(spec) if one["Type"] == "bind"),
             )
             services.append(service)
     return services
@@ -116,6 +117,28 @@ def written_volumes(container: ContainerSpec) -> dict[str, str]:
         for mount in mounts
         if mount["Type"] == "volume" and mount.get("Source") and not mount.get("ReadOnly")
     }
+
+
+def paths_in(container: ContainerSpec) -> tuple[DataPath, ...]:
+    """Describes the mounts of a ``ContainerSpec``."""
+    contents = (*(container.get("Configs") or ()), *(container.get("Secrets") or ()))
+    files = (content["File"]["Name"] for content in contents if "File" in content)
+    return data_paths.of_mounts(map(_as_mount, container.get("Mounts") or ()), files)
+
+
+def _as_mount(mount: MountSpec) -> Mount:
+    options = mount.get("VolumeOptions") or {}
+    driver = options.get("DriverConfig") or {}
+    return Mount(
+        type=cast("MountType", mount["Type"]),
+        # In a preview, a value from another resource is no string yet.
+        source=str(mount.get("Source", "")),
+        target=str(mount["Target"]),
+        read_only=bool(mount.get("ReadOnly")),
+        volume_driver=driver.get("Name"),
+        volume_driver_options=driver.get("Options") or {},
+        volume_subpath=str(options.get("Subpath", "")),
+    )
 
 
 def is_filler(spec: ServiceSpec) -> bool:

@@ -10,6 +10,8 @@ from components.compose import build_names
 from components.compose.image_references import familiar
 from components.images.versions.release_order import NO_FACTS, ImageFacts, Order, compare
 
+from .data_paths import DataPath
+
 # This prefix plus a stack's name is a pseudo-volume for the stack's unpinned data, such as bind
 # mounts and NFS. No real volume's name can begin with it.
 OTHER_DATA = "@"
@@ -45,12 +47,14 @@ class History:
     """The images that one service has run on a volume, oldest first. ``target`` is the mount path;
     it is empty if the service reaches the data only through another service, such as a database.
     ``beside`` has other services' newer images beside which the service may already run. It
-    ``is_retired`` if the service was removed before its swarm ended."""
+    ``is_retired`` if the service was removed, or has left the volume, before its swarm ended.
+    ``paths`` has all mounts of a service that writes the volume."""
 
     runs: tuple[ImageRun, ...] = ()
     target: str = ""
     beside: tuple[str, ...] = ()
     is_retired: bool = False
+    paths: tuple[DataPath, ...] = ()
 
     def ends_with(self, image: str) -> bool:
         return bool(self.runs) and is_same_image(self.runs[-1].image, image)
@@ -160,7 +164,8 @@ def _document(history: History) -> dict[str, Any]:
     ]
     beside = {"beside": history.beside} if history.beside else {}
     retired = {"retired": True} if history.is_retired else {}
-    return {"runs": runs, "target": history.target, **beside, **retired}
+    paths = {"paths": [*map(asdict, history.paths)]} if history.paths else {}
+    return {"runs": runs, "target": history.target, **beside, **retired, **paths}
 
 
 def _history(written: Mapping[str, Any]) -> History:
@@ -170,6 +175,7 @@ def _history(written: Mapping[str, Any]) -> History:
         target=str(written["target"]),
         beside=tuple(beside),
         is_retired=bool(written.get("retired")),
+        paths=tuple(map(DataPath.parse, written.get("paths", ()))),
     )
 
 

@@ -2,22 +2,25 @@
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any
 
 from components.images.versions import image_facts
 from components.images.versions.image_facts import Registries
-from components.remote.engine_api import Engine
+from components.remote.engine_api import Engine, engine
 from components.remote.logins import connect
-from components.remote.parallel import query_reachable
+from components.remote.parallel import query_all, query_reachable
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
 from components.remote.swarm_objects import ServiceSpec
 from components.run import RunLock, shared
 from components.storage.folders import folder_record
-from components.storage.volumes import in_swarm, on_phones
+from components.storage.volumes import contents, in_swarm, on_phones
 from components.storage.volumes.scan_model import MOVED
 
 from . import downgrade_inputs, image_history, version_check
+from .abandoned import Lookups
 from .image_history import OTHER_DATA, ImageRecord
 from .version_model import DeployedService, Downgrade, PlannedService, VersionVerdict, VolumeState
 
@@ -65,7 +68,7 @@ class LabRecords:
     def check(self, planned: Sequence[PlannedService], declared: Collection[str]) -> VersionVerdict:
         volumes = self.volumes({name for service in planned for name in service.mounts})
         entered = [volume for name, volume in volumes.items() if not _has_users(name, self.view)]
-        if any(volume.is_empty for volume in entered):
+        if any(volume.is_empty for volume in entered) or _changes_paths(planned, self.view):
             # A service's previous volume may be on any phone.
             self._read_phones(self._hosts)
             others = {
@@ -85,7 +88,8 @@ class LabRecords:
         records = [version_check.observe(name, volumes[name].record, deployed) for name in written]
         images = version_check.undecided(pulled, records)
         facts = image_facts.look_up(images, self._hosts, self._registries)
-        return version_check.check(planned, deployed, volumes, declared, facts)
+        lookups = Lookups(has_files=self._has_files, declared_by=self._declared_by)
+        return version_check.check(planned, deployed, volumes, declared, facts, lookups)
 
     def expect(self, planned: Sequence[PlannedService]) -> None:
         """Counts the ``planned`` images as deployed. Otherwise the check of a second stack on
@@ -114,6 +118,25 @@ class LabRecords:
                 texts = {name: image_history.dump(state.record) for name, state in changed.items()}
                 write(self._hosts[phone], texts)
                 states.update(changed)
+
+    def _has_files(self, volume: str, subpath: str) -> bool | None:
+        ask = partial(contents.has_written_files, volume=volume, subpath=subpath)
+        holders = self._holders(volume)
+        answers = self._ask(ask, holders)
+        return any(answers) or (False if len(answers) == len(holders) else None)
+
+    def _declared_by(self, image: str, volume: str) -> list[str] | None:
+        def ask(host: Host) -> list[str]:
+            with engine(host) as client:
+                config: dict[str, Any] = client.get(f"/images/{image}/json").get("Config") or {}
+            return [*(config.get("Volumes") or ())]
+
+        return next(iter(self._ask(ask, self._holders(volume) or self._hosts)), None)
+
+    def _ask[T](self, ask: Callable[[Host], T], phones: Iterable[str]) -> list[T]:
+        """Returns the answers of those phones that give one."""
+        hosts = {phone: self._hosts[phone] for phone in phones if phone in self._hosts}
+        return [one for one in query_all(ask, hosts).values() if not isinstance(one, PhoneError)]
 
     def _holders(self, name: str) -> Sequence[str]:
         if name.startswith(OTHER_DATA):
@@ -231,6 +254,17 @@ def _edit(host: Host, volumes: Iterable[str], change: Callable[[str, str], str])
         lines = "\n".join(f"{name} {change(name, stored.get(name, ''))}" for name in volumes)
         # An image name may contain a secret, so it must not be on the command line.
         run_script(session, SCRIPT, "write", settings={"RECORDS": lines})
+
+
+def _changes_paths(planned: Sequence[PlannedService], view: SwarmView) -> bool:
+    """Whether a service is not deployed, or no longer gets the data that it has at some path."""
+    last = {service.service: service.paths for service in view.deployed}
+    return any(
+        service.service not in last
+        or any(path.is_data and path not in service.paths for path in last[service.service])
+        for service in planned
+        if service.image
+    )
 
 
 def _has_users(volume: str, view: SwarmView) -> bool:

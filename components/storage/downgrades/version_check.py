@@ -29,6 +29,7 @@ from .image_history import (
     is_same_tag,
     with_facts,
 )
+from .last_mounts import Surroundings
 from .version_model import (
     DeployedService,
     Downgrade,
@@ -67,6 +68,7 @@ def check(
     volumes: Mapping[str, VolumeState],
     declared: Collection[str] = (),
     facts: Mapping[str, ImageFacts] | None = None,
+    lookups: abandoned.Lookups = abandoned.NO_LOOKUPS,
 ) -> VersionVerdict:
     """Checks the ``planned`` services of one stack for downgrades and abandoned volumes.
 
@@ -104,9 +106,8 @@ def check(
             admitted[name] = change.after
         else:
             findings += _unverified(name, starting, record)
-    findings += abandoned.find(starting, deployed, volumes, declared)
-    findings += abandoned.retired_twins(starting, deployed, volumes, declared)
-    findings += abandoned.displaced(starting, deployed, volumes)
+    lab = Surroundings(planned=starting, deployed=deployed, volumes=volumes, declared=declared)
+    findings += abandoned.find(lab, lookups)
     return VersionVerdict(
         findings=findings, observed=observed, admitted=admitted, new_images=new_images
     )
@@ -230,10 +231,14 @@ def observe(volume: str, record: ImageRecord, deployed: Sequence[DeployedService
     """Returns the volume's image history plus changes made outside `up`, such as an edit in
     Portainer or a rollback by Swarm."""
     observed = dict(record)
+    for service in deployed:
+        if service.service in record and volume not in service.mounts:
+            observed[service.service] = replace(record[service.service], is_retired=True)
     for service in users(volume, deployed):
-        history = observed.get(service.service, History(target=service.mounts.get(volume, "")))
-        if history.is_retired:
-            history = observed[service.service] = replace(history, is_retired=False)
+        history = observed.get(service.service, History())
+        history = replace(_with_mounts(history, volume, service), is_retired=False)
+        if service.service in observed:
+            observed[service.service] = history
         if service.is_stopped and any(known.runs for known in record.values()):
             continue
         # An older image that is scaled to zero has not touched the data.
@@ -244,6 +249,14 @@ def observe(volume: str, record: ImageRecord, deployed: Sequence[DeployedService
                 ImageRun(image=service.image, origin=origin)
             )
     return observed
+
+
+def _with_mounts(
+    history: History, volume: str, service: PlannedService | DeployedService
+) -> History:
+    paths = service.paths if volume in service.mounts else ()
+    has_data = any(path.is_data for path in paths)
+    return replace(history, target=service.mounts.get(volume, ""), paths=paths if has_data else ())
 
 
 def _runs_already(service: PlannedService, volume: str, running: Sequence[DeployedService]) -> bool:
@@ -424,7 +437,7 @@ def _admit(
     for service in planned:
         names = former[service.service]
         runs = _runs_with(service, record[names[-1]] if names else History())
-        admitted[service.service] = History(runs=runs, target=service.mounts.get(volume, ""))
+        admitted[service.service] = _with_mounts(History(runs=runs), volume, service)
     for service in (*planned, *remaining):
         peers = (admitted[name] for name in _peers(service, volume, admitted, [service.service]))
         last_run = admitted[service.service].runs[-1]

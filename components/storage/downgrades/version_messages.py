@@ -6,9 +6,9 @@ from components.project.hints import hint
 from components.project.own_program import is_in_code
 from components.storage.volumes import consent
 
+from .data_paths import BIND_MOUNT
 from .image_history import OTHER_DATA, ImageOrigin, ImageRun, contrast
 from .version_model import (
-    BIND_MOUNT,
     Abandoned,
     Displaced,
     Downgrade,
@@ -52,19 +52,17 @@ def describe(findings: Sequence[Finding]) -> list[str]:
                 same = (
                     one
                     for one in findings
-                    if (one.service, one.volume) == (finding.service, finding.volume)
+                    if isinstance(one, Abandoned)
+                    if (one.service, one.target) == (finding.service, finding.target)
                 )
-                lines.append(_abandoned([one for one in same if isinstance(one, Abandoned)]))
+                lines.append(_abandoned([*same]))
             case RetiredTwin():
                 twins = (one for one in findings if isinstance(one, RetiredTwin))
                 place = (finding.service, finding.volume)
                 olds = [one.old for one in twins if (one.service, one.volume) == place]
                 lines.append(_retired_twins(finding, olds))
             case Displaced():
-                lines.append(
-                    f"{finding.service} gets {finding.volume} at {finding.target}, and no longer "
-                    f"finds that data at {finding.old}. If that is a mistake, take the edit back"
-                )
+                lines.append(_displaced(finding))
             case Unverified():
                 lines.append(
                     f"{finding.service}: no phone serves {finding.volume} now, so cloudlet cannot "
@@ -109,7 +107,7 @@ def keep_volume(*candidates: Abandoned) -> str:
             "To keep the data, take the edit back. Under `compose:`, a bind mount stays one in the "
             "long form, with `bind: {create_host_path: false}`"
         )
-    names = " or ".join(f"`name: {candidate.old}`" for candidate in candidates)
+    names = " or ".join(_volume_keys(candidate.old) for candidate in candidates)
     advice = (
         f"To keep the data, take the edit back, or mount a volume with {names} at "
         f"{candidates[0].target}"
@@ -130,18 +128,47 @@ def describe_held_service(finding: Downgrade) -> str:
 
 def _abandoned(candidates: Sequence[Abandoned]) -> str:
     first, olds = candidates[0], " or ".join(map(old_place, candidates))
-    start = f"the empty volume {first.volume}"
-    if first.is_stale:
-        start = f"its earlier data in {first.volume}"
-    elif first.folder:
-        start = (
-            f"{first.volume}, into which `up` imports {first.folder} from this computer, without "
-            "the phone's later writes"
-        )
     return (
-        f"{first.service} leaves its data in {olds}, and starts on {start}. "
+        f"{first.service} leaves its data in {olds}, and starts {_start(first)}. "
         f"{keep_volume(*candidates)}"
     )
+
+
+def _start(finding: Abandoned) -> str:
+    if not finding.volume:
+        return f"without a volume at {finding.target}"
+    if finding.is_stale:
+        return f"on its earlier data in {finding.volume}"
+    if not finding.is_empty:
+        return f"with {_named(finding.volume)} at {finding.target}"
+    if finding.folder:
+        return (
+            f"on {finding.volume}, into which `up` imports {finding.folder} from this computer, "
+            "without the phone's later writes"
+        )
+    return f"on the empty volume {finding.volume}"
+
+
+def _displaced(finding: Displaced) -> str:
+    if finding.is_by_image:
+        return (
+            f"{finding.service} has its data in {_named(finding.volume)} at {finding.old}, but its "
+            f"new image keeps data in {finding.target} instead. To keep the data, go back to the "
+            "old image, and follow the application's steps for this upgrade"
+        )
+    return (
+        f"{finding.service} gets {_named(finding.volume)} at {finding.target}, and no longer "
+        f"finds that data at {finding.old}. If that is a mistake, take the edit back"
+    )
+
+
+def _named(place: str) -> str:
+    return f"a {BIND_MOUNT}" if place.startswith(BIND_MOUNT) else place
+
+
+def _volume_keys(place: str) -> str:
+    name, _, subpath = place.partition("/")
+    return f"`name: {name}` and `subpath: {subpath}`" if subpath else f"`name: {name}`"
 
 
 def _retired_twins(finding: RetiredTwin, olds: Sequence[str]) -> str:

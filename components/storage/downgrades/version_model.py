@@ -7,10 +7,8 @@ from components.images.versions import series
 from components.images.versions.release_order import NO_FACTS, ImageFacts, is_same_application
 
 from . import sidecars
+from .data_paths import DataPath
 from .image_history import History, ImageOrigin, ImageRecord, ImageRun
-
-# Stands for a bind mount's source, which may have a secret. No volume's name has a space.
-BIND_MOUNT = "bind mount"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -31,8 +29,10 @@ class PlannedService:
     is_built: bool = False
     imports: Mapping[str, str] = frozendict()
     facts: ImageFacts = NO_FACTS
-    repeated: Sequence[str] = ()
-    """The volumes that the service mounts at several paths. ``mounts`` has only one of those."""
+    paths: tuple[DataPath, ...] = ()
+    """All its mounts."""
+    declared: Sequence[str] = ()
+    """The ``VOLUME`` paths of its image, if this run has looked them up."""
 
     @property
     def is_sidecar(self) -> bool:
@@ -52,12 +52,10 @@ class DeployedService:
     mounts: Mapping[str, str] = frozendict()
     is_running: bool = True
     is_as_written: bool = False
-    repeated: Sequence[str] = ()
-    """As in :class:`PlannedService`."""
+    paths: tuple[DataPath, ...] = ()
+    """All its mounts."""
     is_stopped: bool = False
     """Whether `up` has deployed it without tasks, because its stack has ``stopped``."""
-    bound: Sequence[str] = ()
-    """The paths at which it writes to a bind mount of the phone's data."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -123,9 +121,9 @@ class Overtaken:
 
 @dataclass(frozen=True, kw_only=True)
 class Abandoned:
-    """A finding: a service would mount ``volume``, while its data stays in ``old``. That volume is
-    empty, or gets the local ``folder``, or ``is_stale``: the service has left it before. ``old``
-    is a volume, or :data:`BIND_MOUNT`."""
+    """A finding: at ``target``, a service would get ``volume`` or nothing, while its data stays in
+    ``old``. Both are places of a :class:`DataPath`. The volume may be empty, and then get the local
+    ``folder``. It ``is_stale`` if the service has left it before."""
 
     service: str
     volume: str
@@ -133,6 +131,7 @@ class Abandoned:
     old: str
     folder: str = ""
     is_stale: bool = False
+    is_empty: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -151,12 +150,14 @@ class RetiredTwin:
 @dataclass(frozen=True, kw_only=True)
 class Displaced:
     """A finding: a service would get ``volume``, which has its data, at ``target`` instead of at
-    the path ``old``. After a typo, the application would find nothing there."""
+    the path ``old``. After a typo, the application would find nothing there. If it ``is_by_image``,
+    the mount stays, but a new image expects its data at ``target``."""
 
     service: str
     volume: str
     old: str
     target: str
+    is_by_image: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)

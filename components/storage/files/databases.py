@@ -1,10 +1,11 @@
-"""Finds the databases that an upload would replace. Does no I/O.
+"""Knows databases by their files, and finds those that an upload would replace. Does no I/O.
 
 A database's files must be replaced together: SQLite, for example, applies an old write-ahead log to
 a new file, and loses rows. So all old files are removed, and all new ones are uploaded.
 """
 
 import posixpath
+import re
 from collections.abc import Callable, Collection, Iterable
 
 from components.base.relative_paths import parents
@@ -18,6 +19,10 @@ _OF_SQLITE = (*JOURNALS, "-shm")
 _FOLDER_MARKS = ("PG_VERSION", "ibdata1", "WiredTiger", "appendonly.aof.manifest")
 # Redis overwrites these when it stops.
 _OF_REDIS = (".rdb", ".aof")
+_OF_SERVER = "|".join([*_FOLDER_MARKS, ".*[.](rdb|aof)"])
+# The names of all databases' files, for Python and for awk. The further ones are those of SQLite,
+# Bolt, H2, DuckDB, LMDB, LevelDB or RocksDB, and Lucene.
+NAMES = f"{_OF_SERVER}|.*[.](db|sqlite3?|bolt|duckdb)|data[.]mdb|MANIFEST-[0-9]+|write[.]lock"
 
 
 def replaced_paths(
@@ -29,6 +34,11 @@ def replaced_paths(
         if members & present.keys() and any(path in sent for path in members):
             paths |= members
     return paths
+
+
+def is_of_server(path: str) -> bool:
+    """Returns whether the file belongs to a database server, which shares it with no process."""
+    return re.fullmatch(_OF_SERVER, posixpath.basename(path)) is not None
 
 
 def outermost(paths: Collection[str]) -> list[str]:

@@ -107,6 +107,8 @@ class ImageMounts:
             paths = [*added_paths, *(declared or ())]
             if declared is None:
                 now = replace(now, definition=UNKNOWN_DEFINITION)
+            else:
+                now = replace(now, declared=tuple(paths))
             if declared is None and is_unread and self.query_unread:
                 warn(
                     f"stacks.{spec.name}: services.{service.name}: its registry does not answer; "

@@ -5,7 +5,7 @@ overrules them during `up`.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import dataclass, field, replace
 from functools import cache
 from typing import Any
 
@@ -71,7 +71,7 @@ def storage_of(
 
 def image_record(volumes: ImageVolumes) -> dict[str, Any]:
     """Returns the volumes of a service's image as a rollout stores them."""
-    return asdict(volumes) | {"paths": [*volumes.paths]}
+    return {"paths": [*volumes.paths], "image": volumes.image, "definition": volumes.definition}
 
 
 def image_record_in(inputs: Mapping[str, Any]) -> Mapping[str, Any]:

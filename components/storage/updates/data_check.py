@@ -10,6 +10,7 @@ from threading import Lock
 
 from components.base.errors import CloudletError
 from components.compose import StackSpec
+from components.images.versions.lock_file import StackLock
 from components.project import run_options
 from components.project.hints import hint
 from components.project.run_options import RunOptions
@@ -25,7 +26,7 @@ from components.storage.downgrades.version_model import (
     Unverified,
     VersionVerdict,
 )
-from components.storage.volumes import consent
+from components.storage.volumes import consent, shared_databases
 from components.storage.volumes.consent import Consent
 
 from . import data, interrupted, journal, plan
@@ -102,6 +103,24 @@ class DataCheck:
                 hosts=self._site.hosts.values(),
                 forced={*self._awaiting_rollouts(), *(trial.awaited if trial else ())},
             )
+
+    def check_paths(self, spec: StackSpec) -> Ruling:
+        """Checks a stack that writes no data, because it may have lost its last mount."""
+        images = {f"{spec.name}_{key}": one.image or key for key, one in spec.services.items()}
+        with self._mutex:
+            verdict = self._versions.verdict(downgrade_inputs.planned(spec, images, StackLock()))
+        return rule(spec.name, verdict, Consent.of(spec, run_options.forced()))
+
+    def check_writers(self, spec: StackSpec, others: Collection[StackSpec]) -> Ruling:
+        """Refuses two tasks on the files of a database. Call it after the stack's imports."""
+        with self._mutex:
+            view = self._versions.view
+        if not view.managers:
+            # Nothing can be deployed now, and an `up` without changes must not fail.
+            return Ruling()
+        hosts = {name: host for name, host in self._site.hosts.items() if name not in view.down}
+        lines = shared_databases.refusals(spec, others, hosts, view.homes, view.specs)
+        return Ruling(refusal="\n".join(lines))
 
     def stop_removed(self, spec: StackSpec, handed_over: Collection[str]) -> list[str]:
         """See :meth:`DowngradeCheck.stop_removed`."""

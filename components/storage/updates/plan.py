@@ -9,6 +9,7 @@ from typing import Self
 from components.compose import Service, StackSpec, storage
 from components.services.stack_order import in_dependency_order
 from components.storage.downgrades import sidecars
+from components.storage.downgrades.data_paths import DataPath
 from components.storage.downgrades.image_history import ImageOrigin
 from components.storage.downgrades.version_model import PlannedService
 
@@ -67,6 +68,7 @@ class TrialPlan:
         for service in fields["planned"]:
             del service["facts"]
             service["origin"] = ImageOrigin(service["origin"])
+            service["paths"] = tuple(map(DataPath.parse, service["paths"]))
         return cls(**fields | {"planned": [PlannedService(**one) for one in fields["planned"]]})
 
 

@@ -47,6 +47,8 @@ def phrase(risk: Risk) -> str:
     match risk:
         case Downgrade():
             return " to ".join(contrast(risk.later[-1].image, risk.image))
+        case Abandoned(volume=""):
+            return f"{risk.service} without {risk.target}"
         case Abandoned():
             return f"{risk.old} to {risk.volume}"
         case Displaced():

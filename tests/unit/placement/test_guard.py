@@ -86,26 +86,55 @@ def test_a_port_of_the_phone_is_guard_enough():
 
 
 @pytest.mark.parametrize("data", ["data", "/srv/notes", "slot"])
-@pytest.mark.parametrize(
-    ("deploy", "named", "remedy"),
-    [
-        ("replicas: 2", "replicas: 2", "replicas: 1"),
-        ("update_config: {order: start-first}", "update_config.order: start-first", "stop-first"),
-        ("rollback_config: {order: start-first}", "rollback_config.order: start", "stop-first"),
-        ("mode: global, update_config: {order: start-first}", "update_config", "stop-first"),
-        ("replicas: 2, update_config: {order: start-first}", "update_config", "first and replicas"),
-    ],
-)
-def test_two_tasks_on_the_same_data_are_refused_until_a_label_consents(data, deploy, named, remedy):
-    keys = f"volumes: ['{data}:/d'], deploy: {{{deploy}"
+def test_replicas_of_a_database_are_refused_until_a_label_consents(data):
+    keys = f"volumes: ['{data}:/d'], deploy: {{replicas: 2"
     (line,) = refusals(stack(db=keys + "}"))
-    assert line.startswith(f"stacks.s: services.db.deploy: with {named}")
-    assert remedy in line.partition("Write")[2]
-    assert not any("two tasks" in line for line in warnings(stack(db=keys + "}")))
+    assert line.startswith("stacks.s: services.db.deploy: with replicas: 2")
+    assert "replicas: 1" in line.partition("Write")[2]
 
     allowed = stack(db=keys + ", labels: {cloudlet.one-writer: 'false'}}")
     assert refusals(allowed) == []
     assert ports(allowed) == {"db": 0}
+
+
+@pytest.mark.parametrize("data", ["data", "/srv/notes", "slot"])
+@pytest.mark.parametrize(
+    "deploy",
+    [
+        "update_config: {order: start-first}",
+        "rollback_config: {order: start-first}",
+        "mode: global, update_config: {order: start-first}",
+    ],
+)
+def test_a_writer_stops_first_and_gets_its_guard_unless_a_label_says_otherwise(data, deploy):
+    def deployed(spec):
+        db = add_guards({"s": spec})["s"].services["db"]
+        return "start-first" in (db.update.order, db.rollback.order), db.guard_port, refusals(spec)
+
+    keys = f"volumes: ['{data}:/d'], deploy: {{{deploy}"
+    assert deployed(stack(db=keys + "}")) == (False, PORT, [])
+    assert deployed(stack(db=keys + ", labels: {cloudlet.one-writer: 'false'}}")) == (True, 0, [])
+
+
+@pytest.mark.parametrize(
+    ("image", "folder", "keys", "is_refused"),
+    [
+        ("postgres:16", "/anywhere", "", True),
+        ("valkey/valkey:8", "/data", "", True),
+        ("acme/vectors:1", "/var/lib/postgresql/data", "", True),
+        ("acme/rows:1", "/var/lib/mysql", "", True),
+        ("acme/rows:1", "/pg", "environment: {PGDATA: /pg/main}, ", True),
+        ("acme/app:1", "/data", "environment: {URL: 'sqlite:///data/app'}, ", True),
+        ("acme/app:1", "/data", "environment: {FILE: /data/app.db}, ", True),
+        ("acme/app:1", "/app/rows.sqlite3", "", True),
+        ("acme/app:1", "/data", "environment: {HOST: shop.db, URL: 'postgres://db/app'}, ", False),
+        ("acme/app:1", "/app/uploads", "", False),
+        ("nginx:1", "/usr/share/nginx/html", "", False),
+    ],
+)
+def test_replicas_are_refused_only_if_the_file_shows_a_database(image, folder, keys, is_refused):
+    spec = server("s", "web", keys + "deploy: {replicas: 2}", folder=folder, image=image)
+    assert bool(refusals(spec)) == is_refused
 
 
 @pytest.mark.parametrize(
@@ -162,6 +191,7 @@ def pgdata(path, **more):
 
 PARENT = {"folder": "/var/lib/postgresql"}
 MYSQL = {"image": "mysql:9", "folder": "/var/lib/mysql"}
+VECTORS = {"image": "pgvector/pgvector:0.8.1-pg17"}
 MONGO = {"image": "mongo:8", "folder": "/data/db"}
 
 
@@ -184,6 +214,12 @@ MONGO = {"image": "mongo:8", "folder": "/data/db"}
         (PARENT | {"image": "postgres"}, PARENT | {"image": "postgres:18"}, True),
         (PARENT | {"image": "postgres:18"}, PARENT | {"image": "postgres:19"}, False),
         (MYSQL, MYSQL, True),
+        (VECTORS, VECTORS, True),
+        (VECTORS, {}, True),
+        (VECTORS | PARENT, VECTORS | PARENT, True),
+        (VECTORS, VECTORS | {"keys": "command: pg_dumpall"}, False),
+        (MYSQL | {"image": "percona:8"}, MYSQL, True),
+        ({"image": "app:1", "folder": "/data"}, {"image": "app:1", "folder": "/data"}, False),
         (MYSQL, MYSQL | {"keys": "command: --datadir=/a", "folder": "/a"}, True),
         (MYSQL, MYSQL | {"keys": "command: --datadir=/var/lib/mysql/two"}, False),
         (MONGO, MONGO | {"keys": "command: mongod --dbpath /a", "folder": "/a"}, True),
@@ -210,7 +246,7 @@ def test_a_refused_stack_can_still_be_stopped():
         (FolderRole.MIRROR, "./html", False),
     ],
 )
-def test_replicas_may_share_a_folder_of_code_but_not_one_of_data(role, path, is_refused):
+def test_a_databases_replicas_may_share_a_folder_of_code_but_not_of_data(role, path, is_refused):
     folder = DataFolder(volume="s_data", path=path, role=role, may_be_release=True)
     spec = replace(stack(db=f"{DATA}, deploy: {{replicas: 2}}"), data_folders=(folder,))
     assert [f"write to {path} at" in line for line in refusals(spec)] == [True] * is_refused

@@ -17,12 +17,14 @@ from components.phone import Phone
 from components.placement.pipeline import Ingress, place
 from components.project import run_options
 from components.services.stack_order import arrange
+from components.storage import gates
 from components.storage.downgrades.downgrade_check import DowngradeCheck, Ruling
 from components.storage.folders import releases
 from components.storage.folders.importer import Importer
 from components.storage.swarm_storage import StorageArgs
 from components.storage.updates.data_check import DataCheck, Decision
 from components.swarm import Member, Swarm, SwarmArgs
+from tests.support.compose_app import ROLLOUT
 from tests.support.phone_samples import SETTINGS, phone_args
 from tests.support.recorder import ANSWERS, Recorder, run
 
@@ -74,6 +76,7 @@ def seen(monkeypatch):
 
     monkeypatch.setattr(Recorder, "new_resource", new_resource)
     monkeypatch.setattr(DataCheck, "check", check)
+    monkeypatch.setattr(DataCheck, "check_paths", lambda *_: Ruling())
     monkeypatch.setattr(DowngradeCheck, "stop_removed", stop_removed)
     return found
 
@@ -167,6 +170,33 @@ def test_two_writers_hold_their_stack_back_and_no_other(real):
     with pytest.raises(pulumi.RunError, match=r"(?s)has not deployed a, .*a_data"):
         run(partial(program, doubled, text))
     assert {"a-db-rollout", "b-db-rollout"} & {*real.names} == {"b-db-rollout"}
+
+
+@pytest.mark.parametrize(
+    ("mounts", "is_checked"),
+    [(None, True), ([{"Type": "volume"}], True), ([{"ReadOnly": True}], False), ([], False)],
+    ids=["not in the state", "had a volume", "only read", "no mount"],
+)
+def test_a_stack_without_mounts_is_checked_if_it_may_have_had_data(
+    real, monkeypatch, mounts, is_checked
+):
+    spec = {"TaskTemplate": {"ContainerSpec": {"Mounts": mounts}}}
+    inputs = {"service": "c_web", "spec": spec}
+    state = [] if mounts is None else [{"type": ROLLOUT, "urn": "urn::c", "inputs": inputs}]
+    monkeypatch.setattr(gates, "program_state", SimpleNamespace(reader=lambda: lambda: state))
+    monkeypatch.setattr(DataCheck, "check_paths", lambda *_: Ruling(refusal="it had data"))
+    refused = pytest.raises(pulumi.RunError, match=r"has not deployed c, .*\nit had data")
+    with refused if is_checked else nullcontext():
+        run(partial(program, c="services: {web: {image: 'web:1'}}"))
+    assert ("c-web-rollout" in real.names, "b-db-rollout" in real.names) == (not is_checked, True)
+
+
+def test_a_database_on_the_phone_holds_replicas_back(real, monkeypatch):
+    text = "services: {web: {image: 'web:1', volumes: ['/srv/a:/a'], deploy: {replicas: 2}}}"
+    monkeypatch.setattr(DataCheck, "check_writers", lambda *_: Ruling(refusal="it has one"))
+    with pytest.raises(pulumi.RunError, match=r"has not deployed c, .*\nit has one"):
+        run(partial(program, c=text))
+    assert {"b-db-rollout", "c-web-rollout"} & {*real.names} == {"b-db-rollout"}
 
 
 def with_folder(spec):

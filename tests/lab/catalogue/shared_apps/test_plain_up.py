@@ -133,8 +133,9 @@ class TestEditedTags:
 
     def test_two_writers_are_held_back(self, lab, notes):
         tasks = lab.tasks()
-        # With a published port, `routing: host` would stop the old task first.
-        notes.keys |= {"ports": [], "deploy": {"update_config": {"order": "start-first"}}}
+        # With `routing: host`, only one task can publish a port.
+        notes.keys |= {"ports": [], "deploy": {"replicas": 2}}
+        notes.keys["environment"] = {"DATABASE": "/data/notes.db"}
         notes.write("1.4")
         refused = up(lab)
         assert (bool(refused.status), lab.tasks()) == (True, tasks)

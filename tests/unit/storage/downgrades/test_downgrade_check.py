@@ -111,6 +111,7 @@ def lab(monkeypatch):
     made = Lab()
     monkeypatch.setattr(image_records, "read", made.read)
     monkeypatch.setattr(image_records, "write", made.write)
+    monkeypatch.setattr(image_records.contents, "has_written_files", lambda *_, **__: True)
     for module in (downgrade_check, image_records):
         monkeypatch.setattr(module, "view_of", lambda _: made.view)
     monkeypatch.setattr(image_records.image_facts, "look_up", lambda *_: {})
@@ -199,8 +200,10 @@ def test_only_the_former_self_of_a_renamed_service_stops_first(
 
 
 def test_the_data_that_a_service_leaves_is_found_on_a_different_phone_after_down(lab):
+    lab.runs(OLD)
     lab.up(OLD)
     assert lab.asked == ["b"]
+    lab.view = replace(lab.view, specs=[], deployed=[])
     lab.view = replace(lab.view, homes={"x_db": ["a"]})
     assert "`name: x_data` at /data" in lab.up(OLD, "db:/data").refusal
 
@@ -284,7 +287,7 @@ def test_an_empty_volume_replaces_a_written_bind_mount_only_with_consent(lab):
     ("bind", "mount"),
     [
         ({}, "data:/data"),
-        ({}, "db:/cache"),
+        ({}, "/srv/moved:/data"),
         ({"ReadOnly": True}, "db:/data"),
         ({"Source": "/var/run/docker.sock"}, "db:/data"),
     ],

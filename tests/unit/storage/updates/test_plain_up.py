@@ -579,9 +579,9 @@ def test_an_update_that_renamed_its_service_can_be_undone_after_git_revert(lab):
     assert (lab.state, [*lab.tasks]) == (OLD, ["x_web"])
 
 
-def test_a_second_mount_of_a_volume_is_no_change_of_its_path(lab):
+def test_a_second_mount_of_a_volume_is_a_path_of_its_data_too(lab):
     assert lab.deploy(0, volumes=["data:/data", "data:/backup"]) == 0
-    assert lab.deploy(0) == 0
+    assert lab.deploy(0, volumes=["data:/backup"]) == 1
 
 
 def test_an_undo_brings_back_the_old_path_of_a_volume(lab):
