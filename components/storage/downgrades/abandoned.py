@@ -4,11 +4,11 @@ At each path, it compares what the service last had with what it is about to get
 """
 
 from collections.abc import Callable, Collection, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from . import data_paths, last_mounts
 from .data_paths import Backing, DataPath
-from .image_history import History, is_same_image
+from .image_history import History, ImageRecord, is_same_image
 from .last_mounts import LastMounts, Surroundings, paths_of
 from .version_model import Abandoned, Displaced, PlannedService, RetiredTwin, VolumeState
 
@@ -43,24 +43,42 @@ def find(
                 risks += findings
             elif last.service == service.service:
                 # The user has given that data up, unless the files still ask for it.
-                risks += (one for one in findings if _asks_for_data(one, lab))
+                risks += (one for one in findings if _asks_for_data(one, service, lab))
             else:
                 left = (one for one in findings if isinstance(one, Abandoned))
-                twins += (_as_twin(one) for one in left if _asks_for_data(one, lab))
+                twins += (_as_twin(one) for one in left if _asks_for_data(one, service, lab))
     # A more recent predecessor is the one whose data the service should have.
     explained = {(risk.service, risk.target) for risk in risks}
     unexplained = (twin for twin in twins if (twin.service, twin.target) not in explained)
     return [*dict.fromkeys((*risks, *unexplained))]
 
 
-def _asks_for_data(finding: Abandoned | Displaced, lab: Surroundings) -> bool:
-    """Whether the service still mounts the data's volume, or an empty one in its place."""
+def _asks_for_data(
+    finding: Abandoned | Displaced, service: PlannedService, lab: Surroundings
+) -> bool:
+    """Whether the service still writes the data's volume, or an empty one in its place."""
+    if not data_paths.at(paths_of(service), finding.target).is_data:
+        return False
     if isinstance(finding, Displaced):
         return True
     volume = finding.volume.partition("/")[0]
     return (
         volume == finding.old.partition("/")[0] or lab.volumes.get(volume, VolumeState()).is_empty
     )
+
+
+def left_records(lab: Surroundings, written: Collection[str]) -> dict[str, ImageRecord]:
+    """Returns the new record of each volume that is no longer among the stack's ``written`` ones.
+    Once the planned services are admitted, no later check expects them there."""
+    names = {service.service for service in lab.planned}
+    return {
+        name: {
+            key: replace(history, is_retired=True) if key in names else history
+            for key, history in volume.record.items()
+        }
+        for name, volume in lab.volumes.items()
+        if name not in written and names & volume.record.keys()
+    }
 
 
 def _as_twin(finding: Abandoned) -> RetiredTwin:

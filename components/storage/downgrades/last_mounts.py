@@ -53,25 +53,35 @@ def paths_of(service: PlannedService | DeployedService) -> Sequence[DataPath]:
 
 def find(service: PlannedService, lab: Surroundings) -> list[LastMounts]:
     """Returns the service's own last mounts, and those of each service that it may replace."""
-    deployed = [
-        LastMounts(service=one.service, image=one.image, paths=paths_of(one), is_deployed=True)
-        for one in lab.deployed
+    known = [*_deployed(lab), *_recorded(service, lab)]
+    # A volume that the service still mounts shows best whom it replaces.
+    sharing = {last.service for last in known if last.volumes & _sources(service)}
+    own = [
+        last
+        for last in known
+        if last.service == service.service
+        if not (_has_lost_name(last, lab) and _has_other_successor(service, last, lab))
     ]
-    if own := [last for last in deployed if last.service == service.service]:
+    if any(one.service == service.service for one in lab.deployed):
         return own
-    recorded = [*_recorded(service, lab)]
     others = [
         last
-        for last in (*deployed, *recorded)
-        if last.service not in (*lab.declared, service.service)
+        for last in known
+        if last.service != service.service
+        if last.service not in lab.declared
+        or (last.service in sharing and _has_lost_name(last, lab))
         if _may_replace(service, last, lab) and not _has_other_successor(service, last, lab)
     ]
-    # A volume that the service still mounts shows best whom it replaces.
-    sharing = {last.service for last in others if last.volumes & _sources(service)}
-    return [
-        *(last for last in recorded if last.service == service.service),
-        *(last for last in others if last.service in sharing or not sharing),
-    ]
+    return [*own, *([last for last in others if last.service in sharing] or others)]
+
+
+def _deployed(lab: Surroundings) -> Iterator[LastMounts]:
+    for one in lab.deployed:
+        # While an update keeps a service stopped, only the records have its image.
+        records = (lab.volumes[name].record for name in one.mounts if name in lab.volumes)
+        histories = (record[one.service] for record in records if one.service in record)
+        image = one.image or next((run.image for it in histories for run in it.runs[-1:]), "")
+        yield LastMounts(service=one.service, image=image, paths=paths_of(one), is_deployed=True)
 
 
 def _recorded(service: PlannedService, lab: Surroundings) -> Iterator[LastMounts]:
@@ -81,27 +91,27 @@ def _recorded(service: PlannedService, lab: Surroundings) -> Iterator[LastMounts
         for key, history in volume.record.items():
             if key in running or not (paths := _recorded_paths(service, key, name, lab)):
                 continue
-            is_own = key == service.service
             is_neighbour = _stack(key) == _stack(service.service)
             if is_neighbour or _is_renamed_stack(key, volume.record, lab.planned):
-                is_gone = not is_own and _was_removed(key, name, service, lab)
-                yield LastMounts(
-                    service=key,
-                    image=history.runs[-1].image if history.runs else "",
-                    paths=paths,
-                    is_retired=history.is_retired or is_gone,
-                )
+                image = history.runs[-1].image if history.runs else ""
+                last = LastMounts(service=key, image=image, paths=paths)
+                is_retired = history.is_retired or _was_removed(last, name, service, lab)
+                yield replace(last, is_retired=is_retired)
 
 
-def _was_removed(key: str, volume: str, service: PlannedService, lab: Surroundings) -> bool:
-    """Whether the service ``key`` was already absent when ``service`` came into the files."""
+def _was_removed(last: LastMounts, volume: str, service: PlannedService, lab: Surroundings) -> bool:
+    """Whether the recorded service was already absent when ``service`` came into the files."""
     # A new swarm labels a planned volume before any service uses it, so it only seems retired.
-    if lab.volumes[volume].is_retired and not any(volume in one.mounts for one in lab.planned):
-        return True
-    if _stack(key) != _stack(service.service):
-        return False
+    is_planned = any(volume in one.mounts for one in lab.planned)
+    is_unused = lab.volumes[volume].is_retired and not is_planned
+    if last.service == service.service:
+        is_of_others = any(volume in one.mounts for one in lab.deployed)
+        return (is_unused or is_of_others) and _has_lost_name(last, lab)
+    stack = _stack(last.service)
+    if is_unused or stack != _stack(service.service):
+        return is_unused
     has_run = any(service.service in one.record for one in lab.volumes.values())
-    return has_run or any(_stack(one.service) == _stack(key) for one in lab.deployed)
+    return has_run or any(_stack(one.service) == stack for one in lab.deployed)
 
 
 def _recorded_paths(
@@ -139,6 +149,15 @@ def _may_replace(service: PlannedService, last: LastMounts, lab: Surroundings) -
     has_same_key = last.service.partition("_")[2] == service.service.partition("_")[2]
     starts_empty = any(lab.volumes[name].is_empty for name in service.mounts)
     return is_same and (is_linked or (has_same_key and starts_empty))
+
+
+def _has_lost_name(last: LastMounts, lab: Surroundings) -> bool:
+    """Whether a different application is about to run under the service's name."""
+    return any(
+        one.service == last.service and not is_same_application(one.image, last.image)
+        for one in lab.planned
+        if not one.is_built
+    )
 
 
 def _has_other_successor(service: PlannedService, last: LastMounts, lab: Surroundings) -> bool:

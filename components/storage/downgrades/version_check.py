@@ -108,6 +108,7 @@ def check(
             findings += _unverified(name, starting, record)
     lab = Surroundings(planned=starting, deployed=deployed, volumes=volumes, declared=declared)
     findings += abandoned.find(lab, lookups)
+    admitted |= abandoned.left_records(lab, written)
     return VersionVerdict(
         findings=findings, observed=observed, admitted=admitted, new_images=new_images
     )

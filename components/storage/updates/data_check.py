@@ -109,7 +109,9 @@ class DataCheck:
         images = {f"{spec.name}_{key}": one.image or key for key, one in spec.services.items()}
         with self._mutex:
             verdict = self._versions.verdict(downgrade_inputs.planned(spec, images, StackLock()))
-        return rule(spec.name, verdict, Consent.of(spec, run_options.forced()))
+            ruling = rule(spec.name, verdict, Consent.of(spec, run_options.forced()))
+            warnings = self._versions.record(spec.name, verdict, None if ruling.refusal else ())
+        return replace(ruling, warnings=[*ruling.warnings, *warnings])
 
     def check_writers(self, spec: StackSpec, others: Collection[StackSpec]) -> Ruling:
         """Refuses two tasks on the files of a database. Call it after the stack's imports."""

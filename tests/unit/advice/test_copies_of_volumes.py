@@ -259,12 +259,12 @@ def warnings_of_writers(lab):
         ({"replicas": 2}, "", "replicas"),
         ({"replicas": 2}, "placement", "max_replicas_per_node"),
         ({"replicas": 2}, "labels", r"cloudlet\S+"),
-        ({"update_config": {"order": "start-first"}}, "update_config", "order"),
     ],
 )
 def test_each_remedy_for_two_writing_tasks_keeps_the_rows(lab, deploy, section, key):
     lab.describe(**deploy)
-    remedies = warnings_of_writers(lab).partition("That destroys a database")[2]
+    (lab.files() / "rows.db").touch()
+    remedies = lab.refuses("make up").partition("That destroys a database")[2]
     edit = yaml.safe_load(re.search(f"{key}: [^ ,;]+", remedies)[0])
     lab.describe(**deploy | ({section: edit} if section else edit))
     assert (warnings_of_writers(lab), rows_in(lab.files(phone="b")), lab.all_rows()) == ("", 5, [5])

@@ -214,6 +214,14 @@ def test_an_accepted_edit_needs_its_label_only_once(lab, new):
     assert lab.deploy(*new) == 0
 
 
+def test_an_accepted_removal_is_remembered_without_a_down(lab):
+    start(lab, ["data:/data"], is_down=True)
+    lab.deploy()
+    assert lab.deploy(**lab.accepting()) == 0
+    lab.end_swarm()
+    assert lab.deploy() == 0
+
+
 def test_a_return_to_an_earlier_volume_is_held_back_also_after_down(lab):
     start(lab, ["data:/data"])
     lab.deploy("other:/data")
