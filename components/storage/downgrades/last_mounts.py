@@ -64,10 +64,12 @@ def find(service: PlannedService, lab: Surroundings) -> list[LastMounts]:
     ]
     if any(one.service == service.service for one in lab.deployed):
         return own
+    # After `down`, a service that returns to its own volume replaces no other one.
+    is_back = any(last.volumes & _sources(service) and not last.is_retired for last in own)
     others = [
         last
         for last in known
-        if last.service != service.service
+        if last.service != service.service and (last.is_deployed or not is_back)
         if last.service not in lab.declared
         or (last.service in sharing and _has_lost_name(last, lab))
         if _may_replace(service, last, lab) and not _has_other_successor(service, last, lab)

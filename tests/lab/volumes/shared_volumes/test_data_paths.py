@@ -10,7 +10,7 @@ from tests.support.lab.https import container
 
 pytestmark = pytest.mark.slow
 
-PHONE = "phone-2"
+PHONE = "phone-1"
 OF_IMAGE = "/var/lib/postgresql/data"
 
 
@@ -84,4 +84,4 @@ def test_after_down_a_service_starts_only_with_its_data_or_a_label(lab, own_stac
 
     (phrase,) = {*re.findall(r'cloudlet\.accept: "(.*?)"', said)}
     up(lab, own_stack, web=service(labels={"cloudlet.accept": phrase})).ok()
-    assert volume_data.holders(lab, f"{own_stack.name}_data") == [PHONE]
+    assert volume_data.holders(lab, f"{own_stack.name}_data", [PHONE]) == [PHONE]

@@ -236,6 +236,17 @@ def test_a_renamed_stack_with_a_new_path_is_held_back(lab):
     assert (lab.deploy("data:/date", stack="y"), "x_data" in lab.text) == (1, True)
 
 
+def test_one_of_two_similar_stacks_may_be_removed_after_down(lab):
+    lab.deploy("data:/data", "other:/more", stack="y")
+    second = lab.stacks
+    lab.deploy("data:/data")
+    lab.stacks |= second
+    assert lab.up() == 0
+    lab.create("/more/rows", "y_web")
+    lab.down()
+    assert lab.deploy("data:/data") == 0
+
+
 @pytest.mark.parametrize("is_down", [False, True])
 def test_a_network_share_counts_as_data(lab, is_down):
     assert lab.deploy("nfs:/data") == 0
