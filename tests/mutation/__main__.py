@@ -34,6 +34,7 @@ SUBJECTS = {
         "components/storage/files/databases.py": ["storage/folders/test_mirror_plan.py"],
         "components/storage/downgrades/abandoned.py": [
             "storage/downgrades/test_abandoned.py",
+            "storage/downgrades/test_data_paths.py",
             "storage/downgrades/test_version_check.py",
         ],
     },
