@@ -157,7 +157,12 @@ def test_an_update_is_undone_after_the_edit_that_hinders_it(lab, edit):
     refusal = lab.refuses(line := "make update APP=app UNDO=1")
     lab.stacks = {}
     lab.describe()
-    lab.follow(refusal, "(?:again|after the rollback), and run ``")
+    if edit == "new volume":
+        # The service has written into that volume meanwhile.
+        (up,) = advised(refusal, "again, and run ``")
+        lab.follow(lab.refuses(up), "To start it anyway: ``")
+    else:
+        lab.follow(refusal, "after the rollback, and run ``")
     lab.type(line)
     assert (state(lab), lab.all_rows()[-1]) == (OLD, 8)
 
