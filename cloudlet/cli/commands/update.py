@@ -61,10 +61,9 @@ def run(  # noqa: PLR0913  one for each option
     if undo and keep:
         raise OperationError(f"write either {option_hint('undo')} or {option_hint('keep')}")
     if not app:
-        if undo:
-            raise OperationError(f"name a stack, as in `{hint('update', app='wiki', undo=True)}`")
-        if keep:
-            raise OperationError(f"name a stack, as in `{hint('update', app='wiki', keep=True)}`")
+        if undo or keep:
+            example = hint("update", app="wiki", undo=undo, keep=keep)
+            raise OperationError(f"name a stack, as in `{example}`")
         return listing.show(prepare.lab(stack), echo)
     lab = prepare.lab(stack)
     if undo and (is_own_program() or app in lab.configured.program_stacks):

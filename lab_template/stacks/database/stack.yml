@@ -50,7 +50,10 @@ services:
     deploy:
       mode: global
       endpoint_mode: dnsrr
-      labels: {cloudlet.backup.database: python3 /opt/database/backup.py}
+      labels:
+        cloudlet.backup.database: python3 /opt/database/backup.py
+        # Each phone has its own copy, so an update can back none up, and replaces them one by one.
+        cloudlet.accept: database without backup
       placement:
         constraints: [node.labels.database == true]
       restart_policy: {delay: 1s}
