@@ -338,10 +338,10 @@ def _check_names(target: str, make: MakeCall) -> None:
         for wrong in wrong_names.split():
             if wrong in make.given and not _is_passed_on(right, make):
                 raise UsageError(f"{has_no} {wrong}; write {right}={make.value(wrong)}")
-    if target == "update" and "SERVICE" in make.given and not _is_passed_on("APP", make):
+    if target == "update" and "SERVICE" in make.given and not make.value("APP"):
         raise UsageError(
-            f"{has_no} SERVICE, because it updates a whole stack; write APP= and the name of the "
-            f"stack of {make.value('SERVICE')}"
+            "`make update` works on a whole stack; write APP= and the name of the stack of "
+            f"{make.value('SERVICE')}"
         )
     if target in WITH_SHELL_LINE and "COMMAND" in make.given:
         raise UsageError(f"{has_no} COMMAND; write CMD")

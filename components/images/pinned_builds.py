@@ -3,7 +3,9 @@
 from collections.abc import Mapping
 from dataclasses import replace
 
+from components.dynamic import program_state
 from components.project import run_options
+from components.state.stacks import DeployedBuild
 
 from .builds.build_context import Context
 from .versions.lock_file import LockFile
@@ -19,7 +21,10 @@ def apply(
     def pinned(stack: str, key: str, context: Context) -> Context:
         build = lock.own(stack).builds.get(f"{stack}_{key}")
         is_undo = options.is_undoing and options.updating == stack
-        if build and (is_undo or any(map(build.replaces, (context.digest, *context.former)))):
+        if not build:
+            return context
+        has_same_files = any(map(build.replaces, (context.digest, *context.former)))
+        if is_undo or (has_same_files and not _has_ended(build.image)):
             return replace(context, pinned=build.image)
         return context
 
@@ -27,3 +32,10 @@ def apply(
         stack: {key: pinned(stack, key, context) for key, context in stack_contexts.items()}
         for stack, stack_contexts in contexts_by_stack.items()
     }
+
+
+def _has_ended(image: str) -> bool:
+    """Returns whether an edit has been deployed since the undo. No `up` writes the lock file, so
+    its entry would apply again if the undone files come back."""
+    builds = DeployedBuild.all(program_state.if_readable() or ())
+    return any(build.settings.get("unpinned") == image for build in builds)

@@ -36,7 +36,8 @@ def for_change(old: ServiceSpec, new: ServiceSpec, image: str) -> Iterator[str]:
     mounts = downgrade_inputs.written_volumes(container)
     for service in deployed:
         # The service may also have data in a database, or in a folder of the phone.
-        is_sidecar = not (mounts or service.bound) and sidecars.is_proxy_or_cache(image)
+        has_data = mounts or any(path.is_data for path in service.paths)
+        is_sidecar = not has_data and sidecars.is_proxy_or_cache(image)
         other = {} if is_sidecar else {OTHER_DATA + service.stack: ""}
         planned = PlannedService(
             service=service.service,

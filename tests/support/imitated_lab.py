@@ -559,7 +559,7 @@ class ImitatedLab:
         return DeployedLab(stack=stack, configured=configured, hosts=self.hosts, swarm_id="swarm")
 
     def data(self, volume):
-        if volume[0] == "/":
+        if volume.startswith("/"):
             return self.machines["a"].folders.setdefault(volume, Data())
         return self.machines[self.labels[volume][0]].volumes[volume]
 

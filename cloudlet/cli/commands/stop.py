@@ -10,5 +10,5 @@ from cloudlet.cli.root import Section, command
 @options.verbose
 @options.stack
 def run(app: str, yes: bool, verbose: bool, stack: str) -> int:
-    """Mark a stack as stopped in the lab's file, and deploy only that stack."""
+    """Mark a stack as stopped in the lab's file, and deploy it."""
     return stopping.set_and_deploy(stack, app, stopped=True, yes=yes, verbose=verbose)

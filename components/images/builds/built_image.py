@@ -62,6 +62,7 @@ class _Outputs(StoredProps):
     tag: str
     earlier: list[str]  # the tags of earlier builds
     earlier_files: NotRequired[dict[str, str]]  # their ``files``, by tag
+    unpinned: NotRequired[str]  # the pinned build that an edit has replaced
 
 
 class BuiltImageProvider(Provider):
@@ -125,7 +126,8 @@ class BuiltImageProvider(Provider):
         last = recorded_inputs().get("digest", _olds["digest"])
         is_release = last not in (_news["digest"], *_news.get("former", ()))
         outputs = existing or _obtain(_news, before, is_release=is_release)
-        return UpdateResult({**outputs, "earlier_files": earlier_files})
+        unpinned = (is_release and _olds.get("pinned")) or _olds.get("unpinned", "")
+        return UpdateResult({**outputs, "earlier_files": earlier_files, "unpinned": unpinned})
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
         wanted = props["reference"].rpartition("@")[2]

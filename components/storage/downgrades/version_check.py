@@ -212,7 +212,7 @@ def older_than(
         )
         for service in users(volume, deployed)
         if any(service.mounts.values())
-        or service.bound
+        or any(path.is_data for path in service.paths)
         or not sidecars.is_proxy_or_cache(service.image)
     ]
     declared = [service.service for service in deployed]

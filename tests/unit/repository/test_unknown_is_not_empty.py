@@ -50,7 +50,7 @@ IN_PYTHON = {
         builder._has_requested_platforms""",
     "the empty value is the careful one: files stay, or the command refuses": """
         inventory._backup_keepers image._local_platforms secret_files._is_out
-        locked_images._has_image one_time.has_ended_well data.kept_copies""",
+        locked_images._has_image one_time.has_ended_well data.kept_copies folders.homes""",
     "the last known value stays": """
         condition._login_drift disks._query_phones carry_over.running_images
         image.is_digest_deleted password_changes.read inventory._of_one_moment""",

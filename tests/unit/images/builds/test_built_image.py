@@ -13,11 +13,14 @@ from pulumi.output import Unknown
 
 from components.base.errors import CloudletError
 from components.compose.build_names import BuildName, name_of
+from components.images import pinned_builds
 from components.images.builds import built_image, pushing
+from components.images.builds.build_context import Context
 from components.images.builds.builder import BuildRequest, TunnelPorts
 from components.images.builds.built_image import BuiltImageProvider
 from components.remote import tunnel
 from components.remote.ssh import CommandResult, Host, PhoneError, UnreachableError
+from components.state.raw import dynamic
 from tests.support.fake_registry import HOST, Registry
 
 SWEEP = "docker exec -i cloudlet-registry sh -s"
@@ -398,3 +401,20 @@ def test_the_undone_code_does_not_replace_a_pinned_build_that_is_lost(made: Made
     with pytest.raises(PhoneError, match="no longer has the build of web"):
         created(pinned=f"192.168.8.11:5080/hello/web:0ddba1@sha256:{'0' * 64}")
     assert not made.builder.orders
+
+
+def test_a_pin_that_an_edit_has_ended_does_not_return_with_the_undone_files(made, monkeypatch):
+    good = created()
+    pinned = updated(updated(good, digest="2" * 64), digest="2" * 64, pinned=good["reference"])
+    context = Context(folder=Path(), dockerfile=Path("f"), ignore=None, digest="2" * 64)
+    build = SimpleNamespace(image=good["reference"], replaces=context.digest.__eq__)
+    lock = SimpleNamespace(own=lambda _: SimpleNamespace(builds={"hello_web": build}))
+
+    def pin_after(outputs):
+        state = [{"type": dynamic("BuiltImage"), "outputs": outputs}]
+        monkeypatch.setattr(pinned_builds.program_state, "if_readable", lambda: state)
+        return pinned_builds.apply({"hello": {"web": context}}, lock)["hello"]["web"].pinned
+
+    assert pin_after(pinned) == good["reference"]
+    edited = updated(pinned, digest="3" * 64)
+    assert pin_after(edited) == pin_after(updated(edited, digest="2" * 64)) == ""

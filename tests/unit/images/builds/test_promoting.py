@@ -49,7 +49,7 @@ def test_a_build_is_promoted_only_when_staging_runs_it(made, monkeypatch):
 
     def staging_runs(build):
         spec = {"TaskTemplate": {"ContainerSpec": {"Image": build["reference"]}}}
-        state = [{"type": dynamic("Rollout"), "inputs": {"spec": spec}}]
+        state = [{"type": dynamic("Rollout"), "inputs": {"service": "staging_web", "spec": spec}}]
         monkeypatch.setattr(targeting, "state", lambda: state)
 
     staging_runs(old)

@@ -67,7 +67,8 @@ def test_a_host_that_stays_in_the_env_file_gets_a_warning(lab, keys, warns):
 
 
 def test_linkding_gets_its_first_user(lab):
-    settings = 'config.env = {LD_SUPERUSER_NAME = "", LD_SUPERUSER_PASSWORD = "${password}"}\n'
+    settings = 'config.env = {LD_SUPERUSER_NAME = "", LD_SUPERUSER_PASSWORD = "${password}", '
+    settings += 'LD_DB_PASSWORD = "${password}"}\n'
     compose, named = (each.replace("web", "linkding") for each in (web(), NAMED))
     assert "warning" not in added(lab, compose, settings + named, "linkding")
     values = lab.environment("linkding", "linkding")

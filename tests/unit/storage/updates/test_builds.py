@@ -199,7 +199,7 @@ def test_a_build_that_crashes_beside_the_application_takes_none_of_its_rows_back
 def test_a_build_without_data_is_taken_back_too(lab):
     lab.stacks["x"] = {"services": {"page": {"build": ".", "image": APP}}}
     lab.on_change = lambda: None
-    assert (lab.deploy(0), lab.deploy(1)) == (0, 0)
+    assert (lab.up(force="x"), lab.deploy(1)) == (0, 0)
     lab.undo()
     assert (lab.up(), lab.releases.number(lab.tasks["x_page"][0])) == (0, 0)
     with pytest.raises(OperationError, match="no update to undo"):
