@@ -185,7 +185,7 @@ def test_an_edit_that_takes_data_away_is_held_back_until_it_is_reverted_or_accep
 
     if new == ["nfs:/data"]:
         # A new tag also needs that.
-        accepted["labels"]["cloudlet.accept"] += ", x_nfs without backup"
+        accepted["labels"]["cloudlet.accept"] += ", nfs without backup"
     assert lab.deploy(*new, **keys, **accepted) == 0, lab.text
     assert not lab.finds(ROWS, f"x_{keys.get('service', 'web')}")
     assert lab.data("x_data").rows
