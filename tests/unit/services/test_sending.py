@@ -4,6 +4,7 @@ import pytest
 
 from components.compose.identifiers import NOWHERE
 from components.services.sending import update_service
+from tests.support.fake_manager import Manager
 
 HOST_PORT = {"Protocol": "tcp", "TargetPort": 80, "PublishedPort": 8000, "PublishMode": "host"}
 MESH_PORT = HOST_PORT | {"PublishMode": "ingress"}
@@ -21,22 +22,12 @@ def spec(ports=(), constraints=(), replicas=1, mounts=()):
     }
 
 
-class Manager:
-    def __init__(self, running):
-        running["TaskTemplate"]["ForceUpdate"] = 3
-        self.spec = running
-
-    def get(self, _path):
-        return {"ID": "id", "Version": {"Index": 1}, "Spec": self.spec}
-
-    def request(self, _method, _path, _query, body, _headers):
-        self.spec = body
-
-
 def forces_a_restart(old, new):
-    manager = Manager(old)
+    old["TaskTemplate"]["ForceUpdate"] = 3
+    manager = Manager(services__app_web={"ID": "id", "Version": {"Index": 1}, "Spec": old})
     update_service(manager, "app_web", new, "")
-    return manager.spec["TaskTemplate"]["ForceUpdate"] != 3
+    ((_, sent, _),) = manager.sent
+    return sent["TaskTemplate"]["ForceUpdate"] != 3
 
 
 @pytest.mark.parametrize(

@@ -14,6 +14,7 @@ from components.stack import Stack, StackArgs
 from components.stacks.compatibility import problems
 from components.swarm import Member, Swarm, SwarmArgs
 from tests.support import recorder
+from tests.support.fake_manager import Manager
 from tests.support.phone_samples import SETTINGS, phone_args
 
 TEXT = "services: {web: {image: web, security_opt: [no-new-privileges]}, db: {image: db}}"
@@ -31,37 +32,33 @@ def spec_of(name):
     return service_spec(STACK.services[name], name, [], AROUND)
 
 
-class Manager:
-    def __init__(self, *versions):
-        self.sent = []
-        self.nodes = [
-            {"ID": f"node-{index}", "Spec": {}, "Description": {"Engine": {"EngineVersion": it}}}
-            for index, it in enumerate(versions)
-        ]
+def manager_with(*versions):
+    nodes = [
+        {"ID": f"node-{index}", "Spec": {}, "Description": {"Engine": {"EngineVersion": it}}}
+        for index, it in enumerate(versions)
+    ]
+    service = {"ID": "id", "Version": {"Index": 1}, "Spec": spec_of("db")}
+    return Manager(nodes=nodes, services__app_web=service, services__app_db=service)
 
-    def get(self, path):
-        service = {"ID": "id", "Version": {"Index": 1}, "Spec": spec_of("db")}
-        return self.nodes if path == "/nodes" else service
 
-    def request(self, _method, _path, _query, body, _headers):
-        self.sent.append(body["TaskTemplate"]["ContainerSpec"].get("Privileges"))
-        return b'{"ID": "id"}'
+def sent_privileges(manager):
+    return [spec["TaskTemplate"]["ContainerSpec"].get("Privileges") for _, spec, _ in manager.sent]
 
 
 @pytest.mark.parametrize("send", SENDERS.values(), ids=SENDERS)
 def test_swarm_gets_the_setting_in_an_api_version_that_has_it(send):
-    send(manager := Manager("25.0.0", "29.8.1"), spec_of("web"))
-    assert manager.sent == [{"NoNewPrivileges": True}]
+    send(manager := manager_with("25.0.0", "29.8.1"), spec_of("web"))
+    assert sent_privileges(manager) == [{"NoNewPrivileges": True}]
     assert NEWEST_VERSION >= (1, 44)
 
 
 @pytest.mark.parametrize("send", SENDERS.values(), ids=SENDERS)
 def test_a_swarm_with_an_older_node_gets_only_the_services_without_it(send):
-    manager = Manager("26.1.5", "20.10.24+dfsg1")
+    manager = manager_with("26.1.5", "20.10.24+dfsg1")
     with pytest.raises(PhoneError, match="needs Docker 25 on all phones, but node-1 would"):
         send(manager, spec_of("web"))
     send(manager, spec_of("db"))
-    assert manager.sent == [None]
+    assert sent_privileges(manager) == [None]
 
 
 def test_a_service_that_has_lost_the_setting_differs_from_its_file():

@@ -18,6 +18,7 @@ from components.services import holds
 from components.services.sending import wants_tasks
 from components.stacks.rollouts import rollout
 from components.storage.volumes import renewal
+from tests.support.fake_manager import Manager
 from tests.support.home_lab import read, spec_of
 
 
@@ -111,8 +112,7 @@ def test_the_volumes_other_users_run_again_even_after_a_failure(lab, monkeypatch
 def test_the_next_up_starts_what_a_killed_renewal_has_stopped(lab, monkeypatch, mode):
     spec = spec_of(lab) | {"Mode": mode}
     service = {"ID": "a", "Version": {"Index": 1}, "Spec": deepcopy(spec)}
-    answers = {"/services": [service], "/services/app_web": service}
-    manager = Mock(get=lambda path, **_: answers.get(path, []))
+    manager = Manager(services=[service], services__app_web=service, nodes=[], tasks=[])
     monkeypatch.setenv(RENEW, "app")
     monkeypatch.setattr(renewal.host_cache, "all_hosts", Mock(side_effect=SystemExit))
     with pytest.raises(SystemExit):
@@ -145,15 +145,15 @@ def test_a_commands_next_run_repeats_only_a_renewal_that_has_failed(
 def test_no_volume_is_emptied_while_a_task_still_runs(lab, monkeypatch, clock):
     spec = spec_of(lab)
     service = {"ID": "a", "Version": {"Index": 1}, "Spec": deepcopy(spec)}
-    answers = {
-        "/services": [service],
-        "/services/app_web": service,
-        "/nodes": [{"ID": "n", "Spec": {"Labels": {}}, "Status": {"State": "ready"}}],
-        "/tasks": [{"NodeID": "n", "DesiredState": "running", "Status": {"State": "running"}}],
-    }
+    manager = Manager(
+        services=[service],
+        services__app_web=service,
+        nodes=[{"ID": "n", "Spec": {"Labels": {}}, "Status": {"State": "ready"}}],
+        tasks=[{"NodeID": "n", "DesiredState": "running", "Status": {"State": "running"}}],
+    )
     monkeypatch.setenv(RENEW, "app")
     monkeypatch.setattr(renewal.host_cache, "all_hosts", lambda _: {"phone-1": Mock()})
     monkeypatch.setattr(renewal, "replacing", Mock())
     with pytest.raises(PhoneError, match="a task did not stop"):
-        renewal.renew(Mock(get=lambda path, **_: answers.get(path, [])), spec)
+        renewal.renew(manager, spec)
     renewal.replacing.replace.assert_not_called()
