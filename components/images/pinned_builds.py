@@ -8,7 +8,7 @@ from components.project import run_options
 from components.state.stacks import DeployedBuild
 
 from .builds.build_context import Context
-from .versions.lock_file import LockFile
+from .versions.lock_file import EarlierBuild, LockFile
 
 
 def apply(
@@ -24,7 +24,7 @@ def apply(
         if not build:
             return context
         has_same_files = any(map(build.replaces, (context.digest, *context.former)))
-        if is_undo or (has_same_files and not _has_ended(build.image)):
+        if is_undo or (has_same_files and not _has_ended(build)):
             return replace(context, pinned=build.image)
         return context
 
@@ -34,8 +34,6 @@ def apply(
     }
 
 
-def _has_ended(image: str) -> bool:
-    """Returns whether an edit has been deployed since the undo. No `up` writes the lock file, so
-    its entry would apply again if the undone files come back."""
+def _has_ended(pin: EarlierBuild) -> bool:
     builds = DeployedBuild.all(program_state.if_readable() or ())
-    return any(build.settings.get("unpinned") == image for build in builds)
+    return any(pin.has_ended(build.settings) for build in builds)

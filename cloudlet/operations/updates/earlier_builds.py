@@ -54,7 +54,8 @@ def _in_force(app: RunningLab, stack_lock: StackLock) -> dict[str, EarlierBuild]
     return {
         name: build
         for name, build in stack_lock.builds.items()
-        if name in saved and (saved[name].get("pinned") or build.replaces(saved[name]["digest"]))
+        if name in saved and not build.has_ended(saved[name])
+        if saved[name].get("pinned") or build.replaces(saved[name]["digest"])
     }
 
 

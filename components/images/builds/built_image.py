@@ -62,7 +62,7 @@ class _Outputs(StoredProps):
     tag: str
     earlier: list[str]  # the tags of earlier builds
     earlier_files: NotRequired[dict[str, str]]  # their ``files``, by tag
-    unpinned: NotRequired[str]  # the pinned build that an edit has replaced
+    unpinned: NotRequired[dict[str, str]]  # the pin that an edit has ended; see ``EarlierBuild``
 
 
 class BuiltImageProvider(Provider):
@@ -111,7 +111,8 @@ class BuiltImageProvider(Provider):
         earlier_files = {tag: files[tag] for tag in before if files.get(tag)}
         if pinned := _news.get("pinned"):
             lists = {"files": files.get(tag_of(pinned), ""), "earlier_files": earlier_files}
-            return UpdateResult(pinned_build(_news, before) | lists)
+            # The files may have an edit, which is neither built nor tested yet.
+            return UpdateResult(pinned_build(_news, before) | lists | {"digest": _olds["digest"]})
         # `update` has pushed its build already, and a rollback or a revert needs the very image
         # that ran.
         is_opened = _news.get("unreadable", 0) < _olds.get("unreadable", 0)
@@ -122,11 +123,14 @@ class BuiltImageProvider(Provider):
                 f"warning: {_news['stack']}: {_news['service']}: the registry has no build of "
                 "these files from before the update, so the new one may keep the newer base image"
             )
-        # A refresh may have overwritten the digest in the outputs.
-        last = recorded_inputs().get("digest", _olds["digest"])
+        # A refresh may have overwritten the digest in the outputs. A pin's inputs are not built.
+        pin = _olds.get("pinned", "")
+        last = _olds["digest"] if pin else recorded_inputs().get("digest", _olds["digest"])
         is_release = last not in (_news["digest"], *_news.get("former", ()))
         outputs = existing or _obtain(_news, before, is_release=is_release)
-        unpinned = (is_release and _olds.get("pinned")) or _olds.get("unpinned", "")
+        unpinned = (
+            {"image": pin, "digest": last} if pin and is_release else _olds.get("unpinned", {})
+        )
         return UpdateResult({**outputs, "earlier_files": earlier_files, "unpinned": unpinned})
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:

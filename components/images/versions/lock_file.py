@@ -31,6 +31,12 @@ class EarlierBuild:
     def replaces(self, digest: str) -> bool:
         return self.source == digest[:_SOURCE_LENGTH]
 
+    def has_ended(self, outputs: Mapping[str, Any]) -> bool:
+        """Returns whether the ``outputs`` of a build show an edit since the undo. No `up` writes
+        the lock file, so this entry would apply again if the undone files come back."""
+        ended: Mapping[str, str] = outputs.get("unpinned", {})
+        return ended.get("image") == self.image and self.replaces(ended["digest"])
+
 
 @dataclass(frozen=True, kw_only=True)
 class StackLock:

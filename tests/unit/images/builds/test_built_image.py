@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 from pulumi.output import Unknown
 
+from cloudlet.operations.updates import earlier_builds
 from components.base.errors import CloudletError
 from components.compose.build_names import BuildName, name_of
 from components.images import pinned_builds
@@ -19,6 +20,7 @@ from components.images.builds import built_image, pushing
 from components.images.builds.build_context import Context
 from components.images.builds.builder import BuildRequest, TunnelPorts
 from components.images.builds.built_image import BuiltImageProvider
+from components.images.versions.lock_file import EarlierBuild, LockFile, StackLock
 from components.remote import tunnel
 from components.remote.ssh import CommandResult, Host, PhoneError, UnreachableError
 from components.state.raw import dynamic
@@ -404,18 +406,26 @@ def test_the_undone_code_does_not_replace_a_pinned_build_that_is_lost(made: Made
     assert not made.builder.orders
 
 
-def test_a_pin_that_an_edit_has_ended_does_not_return_with_the_undone_files(made, monkeypatch):
-    good = created()
-    pinned = updated(updated(good, digest="2" * 64), digest="2" * 64, pinned=good["reference"])
-    context = Context(folder=Path(), dockerfile=Path("f"), ignore=None, digest="2" * 64)
-    build = SimpleNamespace(image=good["reference"], replaces=context.digest.__eq__)
-    lock = SimpleNamespace(own=lambda _: SimpleNamespace(builds={"hello_web": build}))
+@pytest.mark.parametrize("at_undo", ["2", "3"], ids=["edited later", "edited before the undo"])
+def test_a_pin_that_an_edit_has_ended_does_not_return_with_the_undone_files(
+    made, monkeypatch, at_undo
+):
+    image = (good := created())["reference"]
+    pinned = updated(updated(good, digest="2" * 64), digest=at_undo * 64, pinned=image)
 
-    def pin_after(outputs):
+    def pins(outputs, undone="2" * 64):
+        """Returns the pin for the undone files in `up`, and in the undo of a later update."""
         state = [{"type": dynamic("BuiltImage"), "outputs": outputs}]
         monkeypatch.setattr(pinned_builds.program_state, "if_readable", lambda: state)
-        return pinned_builds.apply({"hello": {"web": context}}, lock)["hello"]["web"].pinned
+        context = Context(folder=Path(), dockerfile=Path("f"), ignore=None, digest=undone)
+        own = StackLock(builds={"hello_web": EarlierBuild.instead_of(undone, image)})
+        contexts = pinned_builds.apply({"hello": {"web": context}}, LockFile(stacks={"hello": own}))
+        lab = SimpleNamespace(stack=SimpleNamespace(resources=lambda: state))
+        kept = earlier_builds._in_force(SimpleNamespace(stack="hello", lab=lab), own)
+        return contexts["hello"]["web"].pinned, [build.image for build in kept.values()]
 
-    assert pin_after(pinned) == good["reference"]
+    assert pins(pinned) == (image, [image])
     edited = updated(pinned, digest="3" * 64)
-    assert pin_after(edited) == pin_after(updated(edited, digest="2" * 64)) == ""
+    assert pins(edited) == pins(updated(edited, digest="2" * 64)) == ("", [])
+    # An undo of that edit has written the lock file, and was killed before its `up`.
+    assert pins(edited, "3" * 64) == (image, [image])

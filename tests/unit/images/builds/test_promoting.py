@@ -93,3 +93,11 @@ def test_update_takes_stagings_fresh_base_and_the_next_up_finds_it(made, monkeyp
     assert reference.endswith(digest(tested))
     assert updated(production, **PROMOTES, rebuilt=9.0)["reference"] == reference
     assert len(made.builder.orders) == 2
+
+
+def test_an_edit_from_before_an_undo_still_needs_its_test(made, monkeypatch):
+    good = created()
+    pinned = updated(good, **PROMOTES, **NEW, pinned=good["reference"])
+    monkeypatch.setattr(built_image, "recorded_inputs", lambda: NEW)
+    with pytest.raises(PhoneError, match="staging has no build"):
+        updated(pinned, **PROMOTES, **NEW)
