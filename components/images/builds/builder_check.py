@@ -1,6 +1,7 @@
 """Finds out that this computer has no image builder, before a run changes anything."""
 
 from collections.abc import Iterator, Mapping
+from itertools import product
 
 import pulumi
 from pulumi.runtime import settings
@@ -37,10 +38,11 @@ def _is_real() -> bool:
 
 
 def _pending(contexts: Contexts, saved: Saved) -> Iterator[str]:
-    """Yields the services of this run whose files have no deployed build."""
+    """Yields the services of this run that have no deployed, promoted or pinned build."""
     built = {(old.stack, old.service, old.settings["digest"]) for old in DeployedBuild.all(saved)}
     for stack in filter(run_limit.current().names, contexts):
         for service, context in contexts[stack].items():
-            digests = (context.digest, *context.former)
-            if built.isdisjoint((stack, service, digest) for digest in digests):
+            owners = [stack, context.source.stack] if context.source else [stack]
+            builds = product(owners, [service], [context.digest, *context.former])
+            if not context.pinned and built.isdisjoint(builds):
                 yield f"{stack}_{service}"

@@ -1,5 +1,6 @@
 """A computer without a builder learns that at once, and deploys all that needs no build."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import pulumi
@@ -7,7 +8,7 @@ import pytest
 
 from components.compose import ComposeError
 from components.images.builds import builder, builder_check
-from components.images.builds.build_context import Context
+from components.images.builds.build_context import BuildSource, Context
 from components.project.run_limit import Limit
 from components.project.run_options import RunOptions
 from tests.support.catalogue_samples import FileLab
@@ -24,15 +25,15 @@ def no_builder(monkeypatch):
 
 @pytest.fixture
 def check(monkeypatch):
-    def checked(*deployed, is_preview=False):
+    def checked(*deployed, is_preview=False, stack="notes", **context):
         kind, warnings = "pulumi-python:dynamic/cloudlet:BuiltImage", []
-        built = ({"stack": "notes", "service": "web", "digest": it} for it in deployed)
+        built = ({"stack": stack, "service": "web", "digest": it} for it in deployed)
         state = [{"type": kind, "outputs": outputs} for outputs in built]
         monkeypatch.setattr(builder_check, "_is_real", lambda: True)
         monkeypatch.setattr(builder_check.program_state, "if_readable", lambda: state)
         monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: is_preview)
         monkeypatch.setattr(pulumi, "warn", warnings.append)
-        builder_check.check({"notes": {"web": CONTEXT}})
+        builder_check.check({"notes": {"web": replace(CONTEXT, **context)}})
         return warnings
 
     return checked
@@ -47,6 +48,17 @@ def test_up_refuses_a_build_and_a_preview_warns_of_it(check, deployed):
 
 def test_a_deployed_build_needs_no_builder(check):
     assert check("new") == []
+
+
+def test_an_undo_needs_no_builder_despite_edited_files(check):
+    assert check("old", pinned="notes/web:earlier") == []
+
+
+def test_a_promoted_build_needs_no_builder(check):
+    source = BuildSource(stack="staging", repository="staging/web", rebuilt=0)
+    assert check("new", stack="staging", source=source) == []
+    with pytest.raises(ComposeError, match="must build notes_web"):
+        check("old", stack="staging", source=source)
 
 
 def test_a_program_that_cannot_read_its_state_may_need_no_builder(monkeypatch):
