@@ -71,7 +71,7 @@ def install(app: RunningLab, update: Update, began: int, *, keeps_data: bool = F
     places = data.locate(app.lab.hosts, app.manager, made.volumes)
     for volume, phone in (steps.sources(made, places) or {}).items():
         app.echo(stores.kept_as(steps.copy_name(volume, made.began), phone))
-    runs = ", ".join(sorted({update.new[name].name() for name in update.changed}))
+    runs = ", ".join(sorted({update.new[name].shown for name in update.changed}))
     back = hint("update", app=app.stack, undo=True)
     app.echo(f"{app.stack} runs {runs}. `{back}` rolls it back. Commit {app.lock_name}")
 

@@ -47,7 +47,7 @@ def keep(app: RunningLab) -> None:
     app.save(replace(stack_lock.with_versions(app.spec, kept), last_update=last))
     if not app.up():
         raise OperationError(f"`up` has failed. Remove the cause, and run `{hint('up')}`")
-    names = ", ".join(sorted({version.name() for version in kept.values()}))
+    names = ", ".join(sorted({version.shown for version in kept.values()}))
     app.echo(f"{app.stack} keeps {names}. Commit {app.lock_name}")
 
 

@@ -134,7 +134,7 @@ class RunningLab(RunningStack):
             raise KeyboardInterrupt
         # `up` has taken over the lab's lock and released it, so acquire it again.
         take_over.refuse_old(self.lab.stack.read_state())
-        if status and self._is_deployed():
+        if status and self._is_deployed() and (not undoes or self._runs_pinned_builds()):
             self.echo(
                 f"warning: `up` has failed, but {self.stack} is deployed. Remove the cause above, "
                 f"and run `{hint('up')}`"
@@ -147,6 +147,10 @@ class RunningLab(RunningStack):
         which records an image version only after a successful rollout."""
         locked, state = self.own_lock().images, recorded.read(self.lab.stack)
         return services.are_deployed(self.spec, locked, state.versions, self.services())
+
+    def _runs_pinned_builds(self) -> bool:
+        running = {service.image for service in self.services().values()}
+        return all(build.image in running for build in self.own_lock().builds.values())
 
 
 @contextmanager

@@ -13,6 +13,7 @@ import yaml
 
 from components.base import user_files
 from components.base.errors import CloudletError
+from components.compose import build_names
 from components.compose.image_references import familiar, is_reference
 from components.project.hints import hint
 
@@ -46,6 +47,11 @@ class Locked:
 
     def name(self, written: str = "") -> str:
         return self.image or familiar(written)
+
+    @property
+    def shown(self) -> str:
+        """The name for messages. That of a build is its commit."""
+        return build_names.shown(self.name())
 
     def reference(self, written: str = "") -> str:
         """Returns the ``name:tag@digest`` to deploy. ``written`` is the compose file's image."""

@@ -59,7 +59,7 @@ class StackLock:
 
     @property
     def failed_images(self) -> str:
-        return ", ".join(sorted({version.name() for version in self.failed.values()}))
+        return ", ".join(sorted({version.shown for version in self.failed.values()}))
 
     def with_result(self, update: Update) -> Self:
         """Returns a copy in which the services of a successful update have no failed version."""

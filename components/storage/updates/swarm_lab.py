@@ -173,7 +173,7 @@ def describe(stack: str, rollback: Rollback) -> str:
     update = rollback.update
     if not rollback.is_done:
         return f"A pre-update backup is missing, so {stack} keeps the new version and its data"
-    names = sorted({old.name() for name, old in update.old.items() if old != update.new.get(name)})
+    names = sorted({old.shown for name, old in update.old.items() if old != update.new.get(name)})
     data_words = (
         ", with its data from before the update" if update.undone and update.volumes else ""
     )

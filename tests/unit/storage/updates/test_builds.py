@@ -1,11 +1,16 @@
 """A new build on data gets a backup and can be taken back, in an imitated lab."""
 
+from dataclasses import replace
 from itertools import count
 
 import pytest
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.updates import undo, update
+from components.images.versions.image_lock import Locked
+from components.images.versions.update_record import Stage, Update
+from components.storage.updates.steps import Rollback
+from components.storage.updates.swarm_lab import describe
 from tests.support.imitated_lab import ImitatedLab
 
 APP, DB = "acme/app", "acme/db"
@@ -218,3 +223,20 @@ def test_no_kill_costs_a_row_or_leaves_a_service_stopped(tmp_path, monkeypatch, 
                 return
             assert (lab.up(), lab.stage("x"), lab.has_all_rows) == (is_broken, None, True), step
             assert sorted(lab.tasks) == ["x_db", "x_web"]
+
+
+def test_an_undo_whose_up_is_refused_does_not_call_the_stack_deployed(lab):
+    lab.stacks["x"] = {"services": {"page": {"build": ".", "image": APP}}}
+    lab.on_change = lambda: None
+    assert (lab.up(force="x"), lab.deploy(1)) == (0, 0)
+    said = []
+    with pytest.raises(OperationError, match="does not run"):
+        undo.undo(replace(lab.application("x"), deploy=lambda _: 1, echo=said.append), yes=True)
+    assert not [line for line in said if "is deployed" in line]
+
+
+def test_a_rollback_names_a_build_after_its_commit():
+    build = Locked.of(f"192.168.8.11:5080/x/web:commit_3f2a9c1d_{'0' * 12}@sha256:1")
+    old = {"x_web": build, "x_db": Locked.of("db:1@sha256:2")}
+    back = Rollback(update=Update(stage=Stage.DONE, began=1, old=old, new={}))
+    assert describe("x", back) == "x runs commit 3f2a9c1d, db:1 again"
