@@ -59,7 +59,7 @@ def changing(
 
     of_proxy = [step for step in steps if stack_of(step) in PROXY_STACKS]
     on_host = edited(lambda props: "host" in section(props, "legend").get("networks", ()))
-    names = {*_of_hostnames(steps, items), *(on_host & _routed_stacks(steps))}
+    names = {*_of_hostnames(steps, items, named), *(on_host & _routed_stacks(steps))}
     scheduled = edited(lambda props: SCHEDULE_LABEL in _labels(props))
     parts = [
         SharedPart(STORAGE, of(*_OF_STORAGE), {*_of_storage(steps, items, named)}),
@@ -105,7 +105,9 @@ def _backup_labels_differ(rollout: PreviewStep) -> bool:
     return _labels(rollout.old, BACKUP_LABEL) != _labels(rollout.new, BACKUP_LABEL)
 
 
-def _of_hostnames(steps: Sequence[PreviewStep], items: Sequence[Item]) -> Iterator[str]:
+def _of_hostnames(
+    steps: Sequence[PreviewStep], items: Sequence[Item], named: Collection[str]
+) -> Iterator[str]:
     stacks = [step.name for step in steps if step.type == "Stack"]
     routed = _routed_stacks(steps)
     for step in (step for step in steps if step.action):
@@ -113,6 +115,8 @@ def _of_hostnames(steps: Sequence[PreviewStep], items: Sequence[Item]) -> Iterat
         if step.type == "ProxySite":
             old, new = (section(side, "routes").items() for side in sides)
             yield from (_target_stack(target, stacks) for _, target in {*old} ^ {*new})
+            # Another stack's `replicas: 0` only decides how long the requests to it wait.
+            yield from {owner(name, stacks) for name in _differing(step, "stopped")} & {*named}
             yield from _settings(items, "names", "floatingAddress")
             if step.old and step.new:
                 yield from _settings(items, "acme")

@@ -62,6 +62,23 @@ def test_a_new_stack_gets_its_hostname_and_a_removed_one_gives_up_its_volumes():
     assert changed("go_coffee", *edits) == {"go_coffee", "Volumes", "VolumeLabels", "Copies"}
 
 
+@pytest.mark.parametrize("sides", [([], ["site_web"]), (["site_web"], [])], ids=["to 0", "to 1"])
+def test_the_proxy_learns_of_a_stacks_replicas_while_other_edits_wait(sides):
+    old, new = ({"stopped": stopped} for stopped in sides)
+    steps = [
+        replace(step, action=PlanAction.CHANGE, old=step.old | old, new=step.old | new)
+        if step.type == "ProxySite"
+        else step
+        for step in steps_of("config_content", "variable_beside_secrets")
+    ]
+    sites = {step.urn for step in steps if step.type == "ProxySite"}
+    for stack, wanted in (("site", sites), ("go_coffee", set())):
+        limit = Limit(stacks=[stack], deployed=DEPLOYED)
+        _, chosen = selection.choose(limit, steps, preview.items_of("school", steps))
+        assert sites
+        assert chosen & sites == wanted
+
+
 def test_a_hostname_that_moves_between_two_stacks_needs_both():
     with pytest.raises(OperationError, match=r"both change the hostnames.*APP=site,go_coffee`"):
         changed("site", "name_to_different_service")
