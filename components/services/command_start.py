@@ -42,15 +42,16 @@ def start_text(
     """Returns the script that turns process 1 into the command. ``busybox`` starts BusyBox.
     ``variables`` are added to the container's ``own``, which have the form NAME=VALUE."""
     exported = {name: value for name, value in variables.items() if _SHELL_NAME.fullmatch(name)}
-    # A shell cannot set a name such as `discovery.type`, and drops those that it inherits.
+    # A shell may drop an inherited name such as `discovery.type`, and `export` refuses it.
+    # BusyBox's `local` takes any name, whereas `env` would have the value on its command line.
     pairs = (*own, *map("=".join, variables.items()))
     others = [
         pair for pair in pairs if "=" in pair and not _SHELL_NAME.fullmatch(pair.split("=")[0])
     ]
+    remove, start = shlex.join([*busybox, "rm", START_FILE]), f"exec {shlex.join(words)}"
     if others:
-        words = [*busybox, "env", *others, *words]
-    remove = shlex.join([*busybox, "rm", START_FILE])
-    return f"{remove}\n{_exports(exported)}exec {shlex.join(words)}\n"
+        start = f"with_others() {{ set -a; local {shlex.join(others)}; {start}; }}; with_others"
+    return f"{remove}\n{_exports(exported)}{start}\n"
 
 
 def attach_line(container: str, busybox: Sequence[str], *, terminal: bool) -> list[str]:

@@ -49,6 +49,21 @@ def test_the_waiting_process_becomes_the_command_and_reads_the_holders_input(tmp
     assert not start.exists()
 
 
+def test_a_variable_with_a_dot_in_its_name_is_on_no_command_line(tmp_path, monkeypatch):
+    monkeypatch.setattr(command_start, "START_FILE", str(tmp_path / "start"))
+    (spy := tmp_path / "busybox").write_text(f'#!/bin/sh\necho "$@" >>{tmp_path}/lines\n')
+    spy.chmod(0o755)
+    # `env` would take this program for a further variable.
+    (program := tmp_path / "a=b").symlink_to("/bin/cat")
+    given, own = {"db.password": VALUES["KEY"], "1st-key": ""}, {"own.password": VALUES["HOME"]}
+    text = command_start.start_text(
+        [str(spy)], [str(program), "/proc/self/environ"], given, [*map("=".join, own.items())]
+    )
+    printed = subprocess.check_output([needed("busybox"), "sh"], input=text.encode())
+    assert "s3cret" not in (tmp_path / "lines").read_text()
+    assert pairs(given | own) <= {*printed.split(b"\0")}
+
+
 @pytest.mark.parametrize("terminal", [True, False])
 def test_no_command_starts_without_a_client(tmp_path, monkeypatch, terminal):
     monkeypatch.setattr(command_start, "START_FILE", str(start := tmp_path / "start"))
