@@ -97,6 +97,7 @@ def change_files(
         open_updates.end(lab, holders, echo)
         lab_homes = homes.find_deployed_homes(lab)
         _refuse_former_homes(lab_homes, holders)
+        _refuse_unfinished_move(lab_homes, volume)
         on_phones.refuse_unmanaged(lab_homes.hosts, holders)
         downtime.refuse_unnamed_data(lab_homes, holders, lab.configured.all_stacks)
         services = _VolumeServices(
@@ -104,7 +105,8 @@ def change_files(
         )
         next_steps = (
             f"The services of {volume} may be stopped, and only some of its files replaced. Run "
-            "the same command again to finish"
+            f"the same command again to finish, or `{hint('refresh up')}` to start them with the "
+            "files as they are"
         )
         try:
             services.stop()
@@ -150,6 +152,21 @@ def _refuse_former_homes(lab_homes: homes.Homes, holders: downtime.Holders) -> N
             raise OperationError(
                 f"{min(former)} no longer serves {volume}, so nothing was replaced; run "
                 f"`{hint('up')}`, and then the same command again"
+            )
+
+
+def _refuse_unfinished_move(lab_homes: homes.Homes, volume: str) -> None:
+    """Raises OperationError if the volume's services wait for a killed move that has delivered data
+    already. They would start on the old phone, whose copy no longer counts."""
+    scan, group = lab_homes.scan, inventory.volumes_of(lab_homes.groups).get(volume)
+    if not group or not downtime.stopped(lab_homes, [volume]):
+        return
+    for name in group.volumes:
+        verdict, recorded = decide(name, scan, group), scan.stored.homes.get(name)
+        if recorded and not verdict.record.is_on and {*verdict.homes} - {*recorded}:
+            raise OperationError(
+                f"a move of {name} has not ended, so nothing was replaced; run `{hint('up')}`, "
+                "and then the same command again"
             )
 
 

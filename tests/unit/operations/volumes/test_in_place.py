@@ -170,12 +170,26 @@ def test_files_change_in_place_only_while_the_services_are_stopped(lab):
         raise OperationError("the connection broke")
 
     before = copy.deepcopy((lab.services, lab.state))
-    with pytest.raises(OperationError, match="Run the same command again"):
+    with pytest.raises(OperationError, match=r"Run the same command again.* `make refresh up`"):
         in_place.change_files(lab, "data", HOST, print, cut)
     assert lab.updated == [("app_web", "present"), ("app_agent", "present")]
     in_place.change_files(lab, "data", HOST, print, lambda: write("new"))
     assert lab.updated[-2:] == [("app_agent", "new"), ("app_web", "new")]
     assert (lab.services, lab.state) == before
+
+
+@pytest.mark.parametrize("moved", ["data", "other"])
+def test_a_change_of_files_does_not_start_services_on_the_phone_that_a_killed_move_has_left(
+    lab, moved
+):
+    lab.groups = [replace(GROUP, volumes={"data": {}, "other": {}})]
+    lab.phone.write(f"{VOLUMES}/other/_data/rows", "present")
+    lab.phone.write(f"{VOLUMES}/{moved}/cloudlet.generation", "101")
+    lab.state = state_edits.end_move(lab.state, [moved], "phone-2", 100)
+    holds.begin(lab.services["app_web"], hold=holds.Hold.MOVE)
+    with pytest.raises(OperationError, match=f"a move of {moved} has not ended"):
+        in_place.change_files(lab, "data", HOST, print, lambda: None)
+    assert lab.updated == []
 
 
 def test_a_volume_that_was_deleted_and_restored_serves_when_its_stack_returns(lab):
