@@ -37,6 +37,8 @@ def web(root, text, **settings):
         ("deploy: {labels: {cloudlet.one-task: 'true'}}", False),
         ("deploy: {placement: {max_replicas_per_node: 1}}", False),
         ("ports: [{target: 22, published: 2222, mode: host}]", False),
+        ("deploy: {mode: replicated-job}", False),
+        ("x-cloudlet-schedule: {cron: '0 3 * * *'}", False),
     ],
 )
 def test_only_a_service_that_can_run_twice_starts_first(tmp_path, routing, text, starts_first):
