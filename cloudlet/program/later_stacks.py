@@ -36,7 +36,8 @@ def expect(lab: LabArgs, roll_call: pulumi.Resource) -> LabArgs:
     offer = shared(BesideLab)
     offer.hostnames, offer.joined = replace(hostnames, is_later=True), []
     final = pulumi.Output.from_input(_site(hostnames, stacks, DeclaredStacks(None)))
-    site = replace(lab.names.site, **{key: final[key] for key in ("routes", "caddyfile", "page")})
+    late = ("routes", "caddyfile", "page", "stopped")
+    site = replace(lab.names.site, **{key: final[key] for key in late})
     checked = final.apply(lambda _: roll_call)
     phones = {name: replace(phone, after=(checked,)) for name, phone in lab.phones.items()}
     return replace(lab, names=replace(lab.names, site=site), phones=phones)

@@ -123,3 +123,8 @@ def test_a_hostname_that_no_stack_gets_is_refused_before_a_phone_changes(monkeyp
     with pytest.raises(pulumi.RunError, match=r"names\.b: .* shpo_web; did you mean shop_web"):
         resources(beside, names={"shop": "shop_web", "b": "shpo_web:80"})
     assert "one-contact" not in made
+
+
+def test_requests_do_not_wait_for_a_service_of_the_program_without_replicas():
+    Path("shop.yml").write_text(SHOP.replace("deploy: {", "deploy: {replicas: 0, "))
+    assert resources(beside)["one-names"]["stopped"] == ["shop_web"]
