@@ -36,6 +36,7 @@ from .readiness.waiting import (
     progress_of,
     wait_old_version,
 )
+from .specs.update_order import restore_written_order
 from .volume_data import restore_advice
 
 # A service that changed within this time was changed by this run.
@@ -68,16 +69,18 @@ def resume(manager: Engine, name: str, *, as_seen: bool, rolls_back: bool) -> No
     if state == "paused" or (as_seen and state in _ROLLBACK_ENDED):
         # Resending the same spec does not restart a task that its restart policy has given up.
         last = last_of_replicas(service["Spec"], checked_tasks(manager, name))
-        change = force_update if any(map(is_given_up, last)) else _no_change
+        change = restart_tasks if any(map(is_given_up, last)) else restore_written_order
         update_spec(manager, f"/services/{name}", change, even_unchanged=True)
     elif state in _ROLLBACK_ENDED:
         raise PhoneError(explain(name, progress_of(manager, name), []))
     elif progress_of(manager, name).given_up and _age(manager, service) > FRESH_SECONDS:
-        update_spec(manager, f"/services/{name}", force_update)
+        update_spec(manager, f"/services/{name}", restart_tasks)
 
 
-def _no_change(_spec: ServiceSpec) -> None:
-    pass
+def restart_tasks(spec: ServiceSpec) -> None:
+    """Changes a running spec so that Swarm replaces all tasks, in the order of its file."""
+    restore_written_order(spec)
+    force_update(spec)
 
 
 def _age(manager: Engine, service: ServiceObject) -> float:

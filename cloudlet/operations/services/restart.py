@@ -5,10 +5,9 @@ from collections.abc import Callable
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import RecordedLab
 from components.remote.engine_api import engine
-from components.remote.swarm_api import force_update, update_spec
-from components.remote.swarm_objects import ServiceSpec
+from components.remote.swarm_api import update_spec
 from components.services.readiness.waiting import wait_restarted
-from components.services.specs.update_order import with_written_order
+from components.services.rollback import restart_tasks
 from components.storage.volumes import anonymous_volumes
 
 from . import run_job, running, service_lookup
@@ -45,12 +44,6 @@ def restart(lab: RecordedLab, name: str, echo: Callable[[str], None]) -> None:
             anonymous_volumes.refuse_stop(
                 client, lab.hosts, [service.name], lab.configured.all_stacks
             )
-            update_spec(client, f"/services/{service.id}", _restart_in_written_order)
+            update_spec(client, f"/services/{service.id}", restart_tasks)
             wait_restarted(client, service.name, lab.hosts)
         echo(f"{service.name} {'has completed' if service.job else 'runs again'}")
-
-
-def _restart_in_written_order(spec: ServiceSpec) -> None:
-    """The phone had room for two tasks at the last `up`, but may lack it now."""
-    spec.update(with_written_order(spec))
-    force_update(spec)

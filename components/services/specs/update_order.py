@@ -65,6 +65,12 @@ def with_written_order(spec: ServiceSpec) -> ServiceSpec:
     }
 
 
+def restore_written_order(spec: ServiceSpec) -> None:
+    """Undoes :func:`starting_first` in a running spec that is sent again. Since that choice, the
+    phone may have lost the room for two tasks, or the file may have forbidden them."""
+    spec.update(with_written_order(spec))
+
+
 @dataclass(frozen=True, kw_only=True)
 class PhoneMemory:
     """A phone's memory in bytes. ``of_tasks`` is what one service's tasks use there."""

@@ -6,7 +6,7 @@ import pytest
 
 from components.compose.identifiers import PHONE_LABEL
 from components.remote.ssh import PhoneError
-from components.services import overlap
+from components.services import overlap, rollback
 from components.services.specs.drift import changed_keys
 from components.services.specs.fingerprints import spec_digest, spec_parts
 from components.services.specs.update_order import may_start_first, starting_first
@@ -132,3 +132,16 @@ def test_parallel_updates_do_not_count_on_the_same_memory(order):
 
 def test_no_phone_is_asked_if_no_running_task_is_replaced(order):
     assert order(None, spec("web:1", Labels={"a": "b"})) == order(None, state="failed") == ""
+
+
+def test_a_paused_update_goes_on_in_the_order_of_the_file():
+    paused = {
+        "ID": "s",
+        "Spec": starting_first(spec(Mode={"Replicated": {"Replicas": 1}})),
+        "Version": {"Index": 1},
+        "UpdateStatus": {"State": "paused"},
+    }
+    manager = Manager(services__wiki_web=paused, tasks=[])
+    rollback.resume(manager, "wiki_web", as_seen=False, rolls_back=False)
+    ((_, sent, _),) = manager.sent
+    assert (sent["UpdateConfig"]["Order"], sent["Labels"]) == ("stop-first", {})
