@@ -100,3 +100,19 @@ def test_stopping_and_starting_a_service_closes_no_connection(manager: FakePhone
         manager.succeeds(SCRIPT, "serve", *PLACE, **FILES, STOPPED=" ".join(stopped))
         assert sorted(file.name for file in (manager.root / FOLDER).glob("stopped/*")) == stopped
     assert ["docker", "exec"] not in [call[:2] for call in manager.calls()]
+
+
+def test_a_phone_that_cannot_hide_the_proxys_restart_still_gets_its_files(
+    manager: FakePhone,
+) -> None:
+    manager.program("nft", "exit 127")
+    manager.succeeds(SCRIPT, "serve", *PLACE, **FILES)
+    assert manager.read(f"{FOLDER}/Caddyfile") == "one\n"
+    manager.succeeds(SCRIPT, "remove")
+    assert not (manager.root / FOLDER).exists()
+
+
+def test_the_rule_that_hides_the_proxys_restart_goes_with_the_proxy(manager: FakePhone) -> None:
+    manager.succeeds(SCRIPT, "serve", *PLACE, **FILES)
+    manager.succeeds(SCRIPT, "remove")
+    assert "nft delete table ip cloudlet_names" in manager.asked()
