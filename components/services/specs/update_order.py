@@ -23,8 +23,8 @@ def may_start_first(service: Service) -> bool:
     have two tasks on one phone."""
     if not service.proxied_ports or service.has_written_order or is_single_task(service):
         return False
-    if service.mode.endswith("-job"):
-        # Swarm refuses an update policy for a job.
+    if service.schedule or service.mode.endswith("-job"):
+        # Runs must not overlap, and Swarm refuses an update policy for its own jobs.
         return False
     needs_own_phone = (
         service.host_ports is not None
