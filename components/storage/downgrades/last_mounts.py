@@ -94,7 +94,9 @@ def _recorded(service: PlannedService, lab: Surroundings) -> Iterator[LastMounts
             if key in running or not (paths := _recorded_paths(service, key, name, lab)):
                 continue
             is_neighbour = _stack(key) == _stack(service.service)
-            if is_neighbour or _is_renamed_stack(key, volume.record, lab.planned):
+            # Unpinned data has no label that would tell a removed stack from a renamed one.
+            is_pinned = not name.startswith(OTHER_DATA)
+            if is_neighbour or (is_pinned and _is_renamed_stack(key, volume.record, lab.planned)):
                 image = history.runs[-1].image if history.runs else ""
                 last = LastMounts(service=key, image=image, paths=paths)
                 is_retired = history.is_retired or _was_removed(last, name, service, lab)

@@ -21,6 +21,15 @@ def subpath(folder, target="/data"):
     return {"type": "volume", "source": "data", "target": target, "volume": {"subpath": folder}}
 
 
+def bind(source):
+    return {
+        "type": "bind",
+        "source": source,
+        "target": "/data",
+        "bind": {"create_host_path": False},
+    }
+
+
 def tmpfs(target):
     return {"type": "tmpfs", "target": target}
 
@@ -256,6 +265,27 @@ def test_a_network_share_counts_as_data(lab, is_down):
     if is_down:
         lab.down()
     assert [lab.deploy(*new) for new in ([], ["nfs:/date"], ["nfs:/data"])] == [1, 1, 0]
+
+
+@pytest.mark.parametrize("is_down", [False, True])
+@pytest.mark.parametrize("replicas", [1, 2])
+def test_an_unset_variable_does_not_turn_a_bind_mount_into_an_empty_volume(lab, replicas, is_down):
+    """Both mounts have the source `${VOLUME_PATH}data`."""
+    assert lab.deploy(bind("/mnt/data"), replicas=replicas) == 0
+    if is_down:
+        lab.down()
+    assert [lab.deploy("data:/data", replicas=replicas) for _ in range(2)] == [1, 1]
+    assert "leaves its data in the bind mount" in lab.text
+    assert lab.deploy(bind("/mnt/data"), replicas=replicas) == 0
+
+
+@pytest.mark.parametrize("old", [bind("/mnt/data"), "nfs:/data"], ids=["bind", "nfs"])
+@pytest.mark.parametrize("new", ["data:/data", "data:/cache"])
+def test_the_unpinned_data_of_a_removed_stack_holds_no_later_stack_back(lab, old, new):
+    assert lab.deploy(old) == 0
+    lab.stacks = {}
+    assert lab.up() == 0
+    assert lab.deploy(new, stack="y") == 0
 
 
 @pytest.mark.parametrize("is_down", [False, True])
