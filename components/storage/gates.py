@@ -186,7 +186,10 @@ class Gates:
         doubt = await self._check_volumes(spec)
         starting = {name: image for name, image in images.items() if name not in doubt.services}
         planned = downgrade_inputs.planned(spec, await resolved(starting), lock)
-        if _has_versions(spec):
+        # The check of paths finds such a file, too, but cannot name the mount that keeps its data.
+        if shared_file := await self.folders.check_shared_files(spec):
+            ruling = shared_file
+        elif _has_versions(spec):
             ruling = await self._check_versions(spec, planned)
         else:
             ruling = await self._check_paths(spec)
@@ -364,13 +367,17 @@ class Gates:
         if stack not in names:
             names.append(stack)
         while True:
-            blocks = [await block for name, block in self._blocks.items() if name in names]
+            blocks = await self._blocks_of(names)
             await self._learn_givers(names)
             await self._wait_for_others(self._blocked_services(blocks), names)
             if is_first or not (further := await self._unblocked_stacks(names)):
                 await self._end_held_trials(self._blocked_services(blocks))
                 raise self._refusal(stack, blocks)
             names += further
+
+    async def _blocks_of(self, stacks: Collection[str]) -> list[_Block]:
+        # A program may create a stack without data while this waits.
+        return [await block for name, block in [*self._blocks.items()] if name in stacks]
 
     async def _end_held_trials(self, held: Collection[str]) -> None:
         """Ends the trials that wait for a blocked service, and have paused their stacks."""
@@ -400,7 +407,7 @@ class Gates:
         stack that may itself wait for ``stack``."""
         independent = self._first or self._plan.order
         names = [stack, *(name for name in others if name in independent)]
-        blocks = [await block for name, block in self._blocks.items() if name in names]
+        blocks = await self._blocks_of(names)
         if any(block.services for block in blocks):
             raise self._refusal(stack, blocks)
 

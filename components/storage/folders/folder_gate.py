@@ -48,12 +48,16 @@ class FolderGate:
             check = partial(releases.check, has_backups=bool(backups))
             if refusal := await in_thread(check, first, hosts, manager, receipts):
                 return Ruling(refusal=refusal)
+        for folder in _released(spec):
+            releases.record(folder, receipts)
+        return None
+
+    async def check_shared_files(self, spec: StackSpec) -> Ruling | None:
+        """Refuses a file that would leave its own volume for that of its folder."""
         if sharing := _newly_sharing(spec):
             hosts, manager, _ = await self._phones()
             if refusal := await in_thread(separate_files.check, sharing, hosts, manager):
                 return Ruling(refusal=refusal)
-        for folder in _released(spec):
-            releases.record(folder, receipts)
         return None
 
     async def bring(self, stack: str) -> Ruling:

@@ -191,6 +191,16 @@ def test_a_stack_without_mounts_is_checked_if_it_may_have_had_data(
     assert ("c-web-rollout" in real.names, "b-db-rollout" in real.names) == (not is_checked, True)
 
 
+def test_a_file_that_would_leave_its_own_volume_gets_the_advice_for_its_mount(real, monkeypatch):
+    async def check_shared_files(_self, spec):
+        return Ruling(refusal="write its mount as") if spec.name == "a" else None
+
+    monkeypatch.setattr(gates.FolderGate, "check_shared_files", check_shared_files)
+    real.rulings["a"] = Ruling(refusal="it leaves its data")
+    with pytest.raises(pulumi.RunError, match=r"has not deployed a, .*\nwrite its mount as"):
+        run(program)
+
+
 def test_a_database_on_the_phone_holds_replicas_back(real, monkeypatch):
     text = "services: {web: {image: 'web:1', volumes: ['/srv/a:/a'], deploy: {replicas: 2}}}"
     monkeypatch.setattr(DataCheck, "check_writers", lambda *_: Ruling(refusal="it has one"))
