@@ -3,6 +3,7 @@ run on each phone. Its stack `plain` has no failover, and stays on the managers.
 
 import hashlib
 from contextlib import contextmanager
+from unittest.mock import patch
 
 import yaml
 
@@ -62,7 +63,8 @@ def drop_volumes(lab, keys, *constraints):
     lab.up().ok()
     marker_stack.in_service(lab, " && ".join(f"echo dropped >/{key}/file" for key in keys))
     set_protected(lab, "app", service(*constraints))
-    lab.up().ok()
+    with patch.dict(lab.environment, CLOUDLET_FORCE="app"):
+        lab.up().ok()
 
 
 def remove_with_docker(lab, phone, volume):
