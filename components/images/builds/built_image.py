@@ -116,8 +116,11 @@ class BuiltImageProvider(Provider):
         # `update` has pushed its build already, and a rollback or a revert needs the very image
         # that ran.
         is_opened = _news.get("unreadable", 0) < _olds.get("unreadable", 0)
-        is_promoted = "source" in _news and rebuilt_at(_olds) == rebuilt_at(_news)
-        existing = not (is_opened or is_promoted) and existing_build(_news, before)
+        # A former digest does not show an edit of `pull` or `no_cache`.
+        is_edit = rebuilt_at(_olds) == rebuilt_at(_news)
+        wanted: BuildProps = {**_news, "former": []} if is_edit else _news
+        is_promoted = is_edit and "source" in _news
+        existing = not (is_opened or is_promoted) and existing_build(wanted, before)
         if not existing and rebuilt_at(_news) < rebuilt_at(_olds):
             echo(
                 f"warning: {_news['stack']}: {_news['service']}: the registry has no build of "

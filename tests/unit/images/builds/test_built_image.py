@@ -429,3 +429,9 @@ def test_a_pin_that_an_edit_has_ended_does_not_return_with_the_undone_files(
     assert pins(edited) == pins(updated(edited, digest="2" * 64)) == ("", [])
     # An undo of that edit has written the lock file, and was killed before its `up`.
     assert pins(edited, "3" * 64) == (image, [image])
+
+
+def test_an_edit_that_only_the_present_digest_shows_is_built(made: Made) -> None:
+    first = created()
+    assert updated(first, digest="2" * 64, former=[first["digest"]])["tag"] != first["tag"]
+    assert len(made.builder.orders) == 2
