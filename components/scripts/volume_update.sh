@@ -9,7 +9,8 @@
 #   volume_update.sh keep_paused STACK [VOLUME NAME]...
 #                                    completes these pre-update backups during one pause of the volumes' writers
 #   volume_update.sh link VOLUME     lets this name stand for the bind mount in the setting FOLDER, in the tasks above.
-#                                    It prints nothing if that is no file or folder
+#                                    It prints its real path, and in a second line why it can get no backup, if so. It
+#                                    prints nothing if that is no file or folder
 #   volume_update.sh links           prints those names
 #   volume_update.sh overwrite NAME VOLUME PRESENT
 #                                    as `back`, but gives such a bind mount the files at once
@@ -45,9 +46,39 @@ link() {
 		mkdir -p "$links"
 		rm -f "$links/$1"
 		ln -s "$FOLDER" "$links/$1"
+		disk_of "$(readlink -f "$FOLDER")" >"$links/.$1.disk"
 		flush "$links"
-		echo "$1"
+		readlink -f "$FOLDER"
+		obstacle "$(readlink -f "$FOLDER")"
 	fi
+}
+
+# mounts: prints TYPE POINT/ for each, the innermost last
+mounts() { awk '$3 != "autofs" { gsub(/\\040/, " ", $2); sub(/\/*$/, "/", $2); print $3, $2 }' /proc/mounts | LC_ALL=C sort -k 2; }
+
+# disk_of PATH: prints the line of the mount that has it
+disk_of() { mounts | WANTED=$1/ awk 'index(ENVIRON["WANTED"], substr($0, length($1) + 2)) == 1' | tail -n 1; }
+
+# obstacle PATH: prints why a rollback would replace more than an application's files there, or nothing
+obstacle() {
+	if contains " $(readlink -f "$volumes")/" " ${1%/}/"; then
+		echo "has Docker's own files"
+	elif [ -e "$1/.ssh/authorized_keys" ] && cut -d : -f 6 /etc/passwd | grep -qxF "$1"; then
+		echo "is the home folder of a user of the phone"
+	elif mounts | cut -d ' ' -f 2- | WANTED=$1/ awk 'index($0, ENVIRON["WANTED"]) == 1 && $0 != ENVIRON["WANTED"]' | grep -q .; then
+		echo "has a further disk mounted inside it"
+	elif disk_of "$1" | grep -qE '^(nfs|cifs|smb|ceph|fuse\.(sshfs|rclone|glusterfs))'; then
+		echo "is on network storage"
+	fi
+}
+
+# check_bound VOLUME: a link or a mount may have changed since `link`, and a disk may be missing
+check_bound() {
+	local path reason
+	path=$(readlink -f "$links/$1") || die "the bind mount $1 is missing"
+	[ "$(disk_of "$path")" = "$(cat "$links/.$1.disk")" ] || die "the bind mount $1 is not on its disk; mount that again"
+	reason=$(obstacle "$path")
+	[ -z "$reason" ] || die "the bind mount $1 $reason"
 }
 
 # source_of VOLUME: prints the folder with its files. For the bind mount of a single file, that has a copy of it.
@@ -55,6 +86,7 @@ source_of() {
 	if ! is_bound "$1"; then
 		folder_of "$1" || die "the volume $1 is not here"
 	elif [ -d "$links/$1" ]; then
+		check_bound "$1"
 		(cd -P "$links/$1" && pwd)
 	else
 		rm -rf "${links:?}/.$1"

@@ -147,6 +147,7 @@ class Machine:
         self.lab, self.phone, self.free = lab, name, free
         self.volumes, self.staged, self.awaited, self.containers = {}, {}, "", []
         self.unnamed, self.images, self.folders, self.links = {}, set(), {}, {}
+        self.real_paths = {}
 
     def script(self, name, *words, settings=None, **_):
         if name == "inventory.sh":
@@ -223,7 +224,7 @@ class Machine:
 
     def do_link(self, name, path):
         self.links[name] = self.folders[path]
-        return name
+        return self.real_paths.get(path, path)
 
     def do_links(self):
         return "\n".join(self.links)

@@ -103,6 +103,7 @@ def check_users(app: RunningStack, update: Update) -> None:
     places = data.locate(app.lab.hosts, app.manager, update.volumes)
     data.check_stop(app.lab.hosts, app.manager, app.stack, places.homes)
     with app.manager() as manager:
+        folders.check_rollback(manager, app.lab.hosts, app.stack, places.homes)
         deployed = image_records.view_of(manager).deployed
     covered = renames.origins(
         update,

@@ -12,9 +12,12 @@ from components.images.versions.update_record import Stage, Update, Versions
 from components.placement.constraints import Node
 from components.project.hints import hint
 from components.services.specs import updating
+from components.storage.downgrades import version_messages
 from components.storage.updates import data, interrupted
 from components.storage.updates.coverage import Coverage
+from components.storage.updates.folders import NoBackupError
 from components.storage.updates.swarm_lab import SwarmLab
+from components.storage.volumes import consent
 
 from . import (
     earlier_builds,
@@ -108,7 +111,7 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
         if offer.changes
     }
     _check_processors(app, nodes, changing)
-    homes = data.find(lab.hosts, app.manager, Coverage.of(app.spec)).homes
+    homes = _homes_of_data(app)
     _confirm_risks(app, offers, yes=yes)
 
     with_image_check = app.pull(changing)
@@ -125,6 +128,15 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
         pages=pages.answering(lab, state, app.spec),
         health_checked=_health_checked(app, changing, with_image_check) if homes else [],
     )
+
+
+def _homes_of_data(app: RunningLab) -> Mapping[str, str]:
+    try:
+        return data.find(app.lab.hosts, app.manager, Coverage.of(app.spec)).homes
+    except NoBackupError as error:
+        phrases = [consent.never_backed_up(error.name)]
+        message = version_messages.no_backup(app.stack, str(error), (), phrases)
+        raise OperationError(message) from None
 
 
 def _record_held_back(app: RunningLab, offers: Sequence[Offer]) -> None:

@@ -222,7 +222,7 @@ def test_a_bind_mount_gets_its_old_files_back_and_its_newer_ones_are_kept(phone,
     for _ in range(0 if is_file else 20):
         change_something(chance, top / "more")
     before, path = described(top), top / "rows" if is_file else top
-    assert phone.succeeds(SCRIPT, "link", "bind", FOLDER=str(path)).split() == ["bind"]
+    assert phone.succeeds(SCRIPT, "link", "bind", FOLDER=str(path)).strip() == str(path)
     assert (
         phone.succeeds(SCRIPT, "links").split(),
         int(phone.succeeds(SCRIPT, "needs", "bind")) > 0,
@@ -247,3 +247,55 @@ def test_a_bind_mount_gets_its_old_files_back_and_its_newer_ones_are_kept(phone,
 
 def test_a_bind_mount_of_a_missing_path_has_no_data(phone):
     assert not phone.succeeds(SCRIPT, "link", "bind", FOLDER="/nowhere")
+
+
+@pytest.fixture
+def mount(phone, monkeypatch):
+    """Gives the phone this table of mounts, each as its type and its place."""
+    text, table = phone.text, phone.root / "mounts"
+    monkeypatch.setattr(phone, "text", lambda it: text(it).replace("/proc/mounts", str(table)))
+
+    def write(*mounts):
+        lines = (f"none {phone.root}/{place} {kind} rw 0 0\n" for kind, place in mounts)
+        table.write_text("".join(["none / ext4 rw 0 0\n", *lines]))
+
+    return write
+
+
+@pytest.mark.parametrize(
+    ("path", "obstacle"),
+    [
+        ("var", "Docker's own files"),
+        ("shortcut", "Docker's own files"),
+        ("home/ada", "home folder"),
+        ("srv", "further disk"),
+        ("nas/films", "network storage"),
+        ("home/ada/notes", ""),
+        ("srv/my disk", ""),
+        ("srv/my", ""),
+    ],
+)
+def test_a_folder_with_more_than_an_applications_files_gets_no_copy(phone, mount, path, obstacle):
+    for folder in ("home/ada/notes", "nas/films", "srv/my disk", "srv/my"):
+        phone.write(f"{folder}/file", "")
+    phone.write("home/ada/.ssh/authorized_keys", "")
+    phone.write("etc/passwd", f"ada:x:1:1::{phone.root}/home/ada:/bin/sh\n")
+    (phone.root / "shortcut").symlink_to("var/lib")
+    mount(("ext4", r"srv/my\040disk"), ("nfs4", "nas"))
+    said = phone.succeeds(SCRIPT, "link", "bind", FOLDER=str(phone.root / path)).partition("\n")[2]
+    assert (obstacle in said, bool(said)) == (True, bool(obstacle))
+    kept = phone.run(SCRIPT, "keep", "bind", "bind.moved-1", "app", "before-update")
+    assert bool(kept.returncode) == bool(obstacle)
+
+
+@pytest.mark.parametrize("place", ["srv", "srv/photos"])
+def test_a_rollback_deletes_nothing_on_a_disk_that_was_mounted_since(phone, mount, place):
+    phone.write("srv/rows", "old")
+    mount()
+    phone.succeeds(SCRIPT, "link", "bind", FOLDER=str(phone.root / "srv"))
+    phone.succeeds(SCRIPT, "keep", "bind", "bind.moved-1", "app", "before-update")
+    phone.write("srv/photos/cat", "")
+    phone.succeeds(SCRIPT, "keep", "bind", "bind.moved-2", "app", "undone-update")
+    mount(("ext4", place))
+    assert phone.run(SCRIPT, "overwrite", "bind.moved-1", "bind", "bind.moved-2").returncode
+    assert (phone.root / "srv/photos/cat").exists()

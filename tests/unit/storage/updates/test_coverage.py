@@ -4,7 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from cloudlet.operations.updates import undo
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.updates import undo, update
+from components.storage.updates.steps import UpdateError
 from tests.unit.storage.updates.test_plain_up import APP, NEW, OLD, OTHER, Lab
 
 ON_A = {"placement": {"constraints": ["node.labels.cloudlet.phone == a"]}}
@@ -44,6 +46,36 @@ def test_a_folder_that_another_stack_writes_holds_a_new_image_back(lab):
     assert "would take back what z_web writes there" in lab.text
     assert '"web:/data without backup"' in lab.text
     assert bind(lab, 1, labels={"cloudlet.accept": "web:/data without backup"}) == 0
+
+
+def test_the_same_path_on_a_different_phone_holds_nothing_back(lab):
+    def wanted(spec, service):
+        made = Lab._wanted(lab, spec, service)
+        made["TaskTemplate"]["Placement"] = {"Constraints": [*service.placement.constraints]}
+        return made
+
+    lab._wanted = wanted
+    on_b = {"constraints": ["node.labels.cloudlet.phone == b"]}
+    assert (bind(lab, 0), bind(lab, 0, "z", placement=on_b), bind(lab, 1)) == (0, 0, 0)
+
+
+def test_a_link_to_the_phones_own_files_gets_no_backup_and_both_commands_name_the_label(lab):
+    bind(lab, 0)
+    lab.machines["a"].real_paths["/srv/data"] = "/etc"
+    with pytest.raises(OperationError, match='"web:/data without backup"'):
+        update.update(lab.application("y"), yes=True)
+    assert (bind(lab, 1), '"web:/data without backup"' in lab.text) == (1, True)
+
+
+@pytest.mark.parametrize(
+    ("edit", "reason"),
+    [((0, "z", "/srv/data/films"), "what z_web writes"), ((1, "y", "/srv/new"), "has left a bind")],
+)
+def test_an_undo_leaves_a_folder_that_is_no_longer_only_the_stacks(lab, edit, reason):
+    assert (bind(lab, 0), bind(lab, 1), bind(lab, *edit)) == (0, 0, 0)
+    with pytest.raises(UpdateError, match=reason):
+        undo.undo(lab.application("y"), yes=True)
+    assert lab.data("/srv/data").schema == 1
 
 
 def test_network_storage_holds_a_new_image_back_until_one_label_accepts_it_for_good(lab):
