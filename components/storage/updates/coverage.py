@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from pathlib import PurePosixPath
 from typing import Self
 
 from components.compose import Mount, Service, StackSpec, storage
@@ -48,6 +49,8 @@ class Coverage:
             elif storage.leaves_volume(service.labels):
                 # The user has said that the service can do without these files.
                 continue
+            elif any(PurePosixPath(mount.source) in PurePosixPath(one).parents for one in waived):
+                lacking[name] = "has a folder inside it that a rollback must leave as it is"
             elif mount.type == "bind" and _has_one_phone(service):
                 folders.append(BoundFolder(name=name, service=service, path=mount.source))
             else:

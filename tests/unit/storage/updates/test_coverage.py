@@ -6,6 +6,7 @@ import pytest
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.updates import undo, update
+from components.storage.updates.coverage import Coverage
 from components.storage.updates.steps import UpdateError
 from tests.unit.storage.updates.test_plain_up import APP, NEW, OLD, OTHER, Lab
 
@@ -76,6 +77,14 @@ def test_an_undo_leaves_a_folder_that_is_no_longer_only_the_stacks(lab, edit, re
     with pytest.raises(UpdateError, match=reason):
         undo.undo(lab.application("y"), yes=True)
     assert lab.data("/srv/data").schema == 1
+
+
+def test_a_folder_without_backup_is_not_rolled_back_with_the_folder_around_it(lab):
+    bind(lab, 0, labels={"cloudlet.accept": "web:/photos without backup"})
+    web = lab.stacks["y"]["services"]["web"]
+    web["volumes"].append(web["volumes"][0] | {"source": "/srv/data/photos", "target": "/photos"})
+    coverage = Coverage.of(lab.application("y").spec)
+    assert (coverage.names, [*coverage.lacking]) == ([], ["web:/data"])
 
 
 def test_network_storage_holds_a_new_image_back_until_one_label_accepts_it_for_good(lab):
