@@ -71,7 +71,8 @@ class Progress:
     - ``waiting`` is the scheduler's reason if a task cannot be scheduled.
     - ``stop_message`` is set if Swarm has paused the update (``is_paused``), or rolls it back.
     - ``watched_seconds`` is the extra time for which cloudlet watches the tasks: the update's
-      ``monitor`` period if only a phone that is down keeps the update from completing, or else 0.
+      ``monitor`` period if only a phone that is down, or a task that never starts, keeps the
+      update from completing, or else 0.
     """
 
     running: int
@@ -173,7 +174,7 @@ def assess(
     if state == "paused" and _ends_as_intended(spec, newest, ended=ended, desired=desired):
         # Swarm pauses an update if its tasks end early, even if they should end.
         state = "completed"
-    is_blocked = state == "updating" and waits_for_down_nodes
+    is_blocked = state == "updating" and (waits_for_down_nodes or _waits_for_twin(spec, tasks))
 
     return Progress(
         running=_count_running(current, idle=ended + resting, desired=desired),
@@ -374,6 +375,21 @@ def _waits_only_for(down: Collection[str], tasks: Sequence[TaskObject]) -> bool:
         and (task.get("NodeID") in down or task["DesiredState"] != "running")
     ]
     return bool(nodes) and all(node in down for node in nodes)
+
+
+def _waits_for_twin(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> bool:
+    """Returns whether only a task that will never start keeps a global service's update open.
+
+    In a race, Swarm makes two new tasks for one phone, and shuts one down. If a host port has kept
+    that one pending, the update waits for it forever (``updateTask`` in
+    https://github.com/moby/swarmkit/blob/master/manager/orchestrator/update/updater.go).
+    """
+    live = [one for one in tasks if one["Status"]["State"] in (*UNASSIGNED, *ALIVE)]
+    serving = {task.get("NodeID") for task in live if is_serving(task)}
+    twins = [task for task in with_current_spec(spec, live) if _is_abandoned(task)]
+    is_settled = all(task["DesiredState"] == "running" or _is_abandoned(task) for task in live)
+    has_twin = any(task.get("NodeID") in serving for task in twins)
+    return "Global" in spec["Mode"] and is_settled and has_twin
 
 
 def _is_abandoned(task: TaskObject) -> bool:

@@ -138,6 +138,22 @@ def test_an_update_that_waits_for_a_phone_which_died_is_over_for_the_others() ->
     assert assess(found, tasks, {"dead"}).watched_seconds == 0
 
 
+def test_an_update_that_waits_for_a_second_task_on_one_phone_is_over_when_the_first_runs() -> None:
+    found: dict[str, Any] = {
+        "Spec": {"TaskTemplate": TEMPLATE, "Mode": {"Global": {}}},
+        "ServiceStatus": {"DesiredTasks": 1},
+        "UpdateStatus": {"State": "updating"},
+    }
+    here = {"NodeID": "phone"}
+    twin, runs = task("b", "pending", desired="shutdown") | here, task("a", "running") | here
+    assert assess(found, [runs, twin]).converged
+    assert assess(found, [runs, twin]).watched_seconds == 5
+    assert not assess(found, [runs]).converged
+    assert not assess(found, [task("a", "starting") | here, twin]).converged
+    stopping = task("c", "running", image="web:1", desired="shutdown") | {"NodeID": "other"}
+    assert not assess(found, [runs, twin, stopping]).converged
+
+
 def test_a_rolled_back_update_is_a_failure_although_all_tasks_run() -> None:
     progress = assess(service(update="rollback_completed"), [task("a", "running")] * 2)
     assert not progress.converged
