@@ -45,6 +45,8 @@ def _advice(context: click.Context, file: str, words: Sequence[str]) -> str:
     if context.info_name == "backup":
         return f"; write `{hint('backup', file=file, app=','.join(apps))}`"
     if context.info_name == "restore":
+        if _is_file(context.params["file"]):
+            return "; name only one file"
         first = [word for word in names([context.params["file"]]) if not _is_file(word)]
         return f"; write `{hint('restore', file=file, app=','.join([*first, *apps]))}`"
     return ""

@@ -168,6 +168,8 @@ def _check_lab(target: str, make: MakeCall) -> None:
         _refuse_empty_app(make)
     if target == "restore":
         _refuse_empty_choice_of_data(make, "FILE", "VOLUMES", "AT", "PHONE")
+    if target == "update":
+        _refuse_empty_choice_of_data(make, "SERVICE")
     if target == "cp":
         _refuse_empty_choice_of_data(make, "AT")
     if target == "backup-test" and "FILE" in make.typed:

@@ -97,7 +97,7 @@ def _of_replicas(spec: StackSpec) -> Iterator[SharedFolder]:
 
 
 def _of_twins(spec: StackSpec, stacks: Iterable[StackSpec]) -> Iterator[SharedFolder]:
-    services = {f"{one.name}_{key}": it for one in stacks for key, it in one.services.items()}
+    services = {f"{spec.name}_{key}": one for spec in stacks for key, one in spec.services.items()}
     for key, service in spec.services.items():
         for name, other in services.items():
             if name != f"{spec.name}_{key}" and _program(other) == _program(service):

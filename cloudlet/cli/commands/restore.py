@@ -34,15 +34,19 @@ class _Request:
     stack: str
 
 
-def _give_argument(context: click.Context, option: click.Parameter, value: object) -> None:
-    if value == "":
-        raise click.UsageError("FILE is empty; give it a value, or leave it out")
-    if value:
-        context.default_map = {**(context.default_map or {}), option.opts[0].lstrip("-"): value}
+def _give_argument(context: click.Context, option: click.Parameter, words: tuple[str, ...]) -> None:
+    name = option.opts[0].lstrip("-")
+    if name == "file" and words and (len(words) > 1 or not words[0]):
+        raise click.UsageError("FILE is empty, or given twice; name one file, or leave it out")
+    if words:
+        value = words[0] if name == "file" else words
+        context.default_map = {**(context.default_map or {}), name: value}
 
 
 # An option in the place of an argument. With those, make passes its variables by name.
-_by_name = partial(click.option, is_eager=True, expose_value=False, callback=_give_argument)
+_by_name = partial(
+    click.option, multiple=True, is_eager=True, expose_value=False, callback=_give_argument
+)
 
 
 @command(Section.DATA)
@@ -51,7 +55,7 @@ _by_name = partial(click.option, is_eager=True, expose_value=False, callback=_gi
 @_by_name(
     "--file", "named_file", type=click.Path(readable=False), help="FILE, even with a stack's name."
 )
-@_by_name("--app", "named_app", multiple=True, help="APP, even if a file has that name.")
+@_by_name("--app", "named_app", help="APP, even if a file has that name.")
 @options.volumes
 @options.phone_option("Use this phone's copy.")
 @click.option("--at", default="", help="Use the last backup up to 2026-12-01T08:00, or 12h ago.")

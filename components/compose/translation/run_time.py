@@ -182,8 +182,12 @@ def _check_bridge_calls(service: Service, spec: StackSpec, draft: Draft) -> None
     for port, place in draft.closed_ports.items():
         if not (bridge := bridge_of(place)):
             continue
-        call = rf"({re.escape(bridge)}|host\.docker\.internal)[: ]{port.published}\b"
-        if re.search(call, settings_of(service, spec)):
+        host, text = rf"({re.escape(bridge)}|host\.docker\.internal)", settings_of(service, spec)
+        # The host and the port may be two settings.
+        has_both = re.search(rf"{host}(?![:\w.])", text) and re.search(
+            rf"\b{port.published}\b", text
+        )
+        if has_both or re.search(rf"{host}:{port.published}\b", text):
             place.problem(
                 "Swarm cannot publish a port on Docker's bridge only, so it stays closed; let "
                 f"{service.name} call this service by name, at port {port.target}"

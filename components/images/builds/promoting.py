@@ -51,7 +51,7 @@ def _is_untested(repository: str, digest: str) -> bool:
     digest. One of this very run may not be saved yet."""
     saved = targeting.state()
     images = (service.image or "" for service in DeployedService.all(saved))
-    return bool(saved) and not any(f"/{repository}:" in it and digest in it for it in images)
+    return bool(saved) and not any(f"/{repository}:" in one and digest in one for one in images)
 
 
 def _untested(props: StoredProps) -> str:

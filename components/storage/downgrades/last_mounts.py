@@ -82,7 +82,8 @@ def _deployed(lab: Surroundings) -> Iterator[LastMounts]:
         # While an update keeps a service stopped, only the records have its image.
         records = (lab.volumes[name].record for name in one.mounts if name in lab.volumes)
         histories = (record[one.service] for record in records if one.service in record)
-        image = one.image or next((run.image for it in histories for run in it.runs[-1:]), "")
+        last_runs = (run for history in histories for run in history.runs[-1:])
+        image = one.image or next((run.image for run in last_runs), "")
         yield LastMounts(service=one.service, image=image, paths=paths_of(one), is_deployed=True)
 
 

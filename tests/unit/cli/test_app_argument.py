@@ -108,4 +108,5 @@ def test_a_restore_without_a_file_takes_no_mistake_for_all_volumes(restored, cap
 
 def test_restore_refuses_a_file_that_is_named_twice(restored):
     assert cli.main(["restore", "--file", "x.age", "y.age"]) != 0
+    assert cli.main(["restore", "--file", "x.age", "--file", "y.age"]) != 0
     assert restored == []

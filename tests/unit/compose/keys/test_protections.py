@@ -221,3 +221,9 @@ def test_a_built_image_is_never_pulled_from_elsewhere(load):
 def test_compose_does_not_warn_of_a_pull_policy_that_its_build_obeys(tmp_path):
     (tmp_path / "compose.yaml").write_text(document("build: ., pull_policy: build"))
     assert ours(tmp_path).warnings == ()
+
+
+def test_a_call_to_dockers_bridge_is_refused_with_host_and_port_in_two_variables(load):
+    other = "  db: {image: db, ports: ['172.17.0.1:81:80']}"
+    with pytest.raises(ComposeError, match="on Docker's bridge only"):
+        load("environment: {HOST: host.docker.internal, PORT: '81'}", other)
