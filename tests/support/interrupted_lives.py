@@ -18,6 +18,7 @@ import pytest
 from cloudlet.operations.updates import undo, update
 from cloudlet.operations.volumes import open_updates
 from components.base.errors import CloudletError
+from components.compose.identifiers import ROLLED_BACK_LABEL
 from components.services.readiness.convergence import ENDED_LABEL
 from components.stacks.rollouts import rollout
 from components.storage.downgrades import downgrade_inputs
@@ -186,6 +187,8 @@ class Life(LabWithRollouts):
         if not has_failed:
             images = {name: image for name, (image, _) in self.tasks.items()}
             assert images == {name: self.planned[name] for name in wanted}, "other versions run"
+            labels = (self.swarm[name]["Labels"] for name in wanted)
+            assert not any(ROLLED_BACK_LABEL in it for it in labels), "status reports a rollback"
             revisions = {**self.revisions}
             assert (self.up(), self.revisions) == (0, revisions), "a second up changes a service"
 

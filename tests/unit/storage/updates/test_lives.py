@@ -1,5 +1,7 @@
 """The decision on interrupted updates keeps its rules in seeded lives, which notice mistakes."""
 
+from itertools import batched
+
 import pytest
 
 from components.handover import resuming
@@ -10,10 +12,14 @@ from components.storage.updates.data_check import DataCheck
 from components.storage.updates.decision import Cancel, Continue, Keep, RollBack
 from tests.support.interrupted_lives import live
 
-QUICK, MORE = range(40), range(40, 400)
+QUICK, MORE = range(110), range(110, 400)
+BATCHES = [
+    *batched(QUICK, 10, strict=True),
+    *(pytest.param(it, marks=pytest.mark.integration) for it in batched(MORE, 58, strict=True)),
+]
 
 
-@pytest.mark.parametrize("seeds", [QUICK, pytest.param(MORE, marks=pytest.mark.integration)])
+@pytest.mark.parametrize("seeds", BATCHES)
 def test_no_write_vanishes_no_old_version_meets_new_data_and_one_up_ends_it(tmp_path, seeds):
     for seed in seeds:
         live(seed, tmp_path)
@@ -35,6 +41,8 @@ MISTAKES = {
     "forgets the users of a continued trial": instead(Continue, lambda it: Continue(it, False)),
     "starts services that lack their new image": (services, "postpone", lambda *_: []),
     "leaves the journal of a removed stack": (DataCheck, "end_removed", lambda *_: None),
+}
+OF_ROLLOUTS = {
     "leaves a held service stopped": (holds, "awaits_rollout", lambda _: False),
     "trusts the state after a kill": (rollout_changes, "is_unrecorded", lambda *_: False),
     "starts a service beside its successor": (resuming, "obstacle", lambda *_: ""),
@@ -42,10 +50,10 @@ MISTAKES = {
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("mistake", MISTAKES)
+@pytest.mark.parametrize("mistake", MISTAKES | OF_ROLLOUTS)
 def test_the_lives_notice_a_mistake(tmp_path, monkeypatch, mistake):
-    monkeypatch.setattr(*MISTAKES[mistake])
+    monkeypatch.setattr(*(MISTAKES | OF_ROLLOUTS)[mistake])
     with pytest.raises(AssertionError) as caught:  # noqa: PT012  any of the lives may fail
-        for seed in (*QUICK, *MORE):
+        for seed in QUICK if mistake in MISTAKES else (*QUICK, *MORE):
             live(seed, tmp_path)
     print(caught.value.__notes__[0][:9])
