@@ -59,7 +59,9 @@ def run(  # noqa: PLR0913  one for each option
         raise OperationError(f"write either {option_hint('undo')} or {option_hint('keep')}")
     if not app:
         if undo or keep:
-            example = hint("update", app="wiki", undo=undo, keep=keep)
+            example = hint("update", app="wiki", undo=True)
+            if keep:
+                example = hint("update", app="wiki", keep=True)
             raise OperationError(f"name a stack, as in `{example}`")
         return listing.show(prepare.lab(stack), echo)
     lab = prepare.lab(stack)

@@ -91,8 +91,9 @@ def refuse_needed(
     needed = {*verdict.homes, verdict.record.standby}
     if is_mounted and (is_whole or any(copy.phone in needed for copy in targets)):
         raise OperationError(
-            f"a stack of the lab uses {volume}. First take the volume out of its compose file, or "
-            f"run `{hint('remove', app='<stack>')}`; then run `{hint('up')}`, and delete it"
+            f"a stack of the lab uses {volume}. First take the volume out of its compose file, and "
+            f"run `{hint('up', force='<stack>')}`; or run `{hint('remove', app='<stack>')}`, and "
+            f"then `{hint('up')}`. Then delete it"
         )
     for copy in targets:
         if copy.users:

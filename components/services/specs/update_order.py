@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from components.compose import Mount, Service, storage
 from components.compose.folders.data_folders import is_release
 from components.compose.identifiers import STARTS_FIRST_LABEL
-from components.placement.pipeline import is_single_task
 from components.remote.swarm_objects import ResourceAmounts, ServiceSpec, TaskSpec, UpdateSpec
+lazy from components.placement.pipeline import is_single_task
 
 # keep_reserves.sh keeps this much of a phone's memory from the containers.
 _RESERVE_PARTS = 6

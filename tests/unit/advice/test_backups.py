@@ -137,7 +137,7 @@ def test_data_behind_its_scheduled_backup_is_replaced_or_kept(lab, choice, rows)
 def run_everywhere(lab):
     """Each phone has its own volume app_logs, with 4 rows and a backup."""
     lab.describe("logs", mode="global")
-    lab.type("make up")
+    lab.type("make up FORCE=app")
     for name, machine in lab.machines.items():
         machine.fake.write(f"{PLACE}/declared", f"app_logs app_logs@{name} app\n")
         lab.add_rows(4, "app_logs", name)
@@ -333,7 +333,7 @@ def test_a_clone_decides_about_files_that_only_a_backup_has(lab, monkeypatch, is
 
     write(lab.folder, {"src/main.py": b"1", "src/logo.png": LARGE})
     mount("mirror")
-    lab.type("make up")
+    lab.type("make up FORCE=app")
     lab.add_rows(4, "app_dir-src")
     back_up(lab, "b")
     lab.off = lab.removed = {"b"}

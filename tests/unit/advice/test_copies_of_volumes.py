@@ -151,7 +151,7 @@ def test_a_volume_in_use_is_deleted_after_it_has_left_its_file(lab):
     lab.add_rows(2, "app_files")
     refusal = lab.refuses(line := "make delete-volume VOLUME=app_files")
     lab.describe("data")
-    lab.follow(refusal, "out of its compose file, .* then run ``, and delete it")
+    lab.follow(refusal, "out of its compose file, and run ``", stack="app")
     lab.type(line)
     assert (lab.serves(), lab.all_rows()) == (("b", 5), [5])
 

@@ -244,7 +244,7 @@ def test_a_restore_of_one_volume_never_becomes_that_of_the_whole_lab(tmp_path: P
         ("restore FILE=f APPS=notes", "write APP=notes"),
         ("up APPS=notes", "write APP=notes"),
         ("backup VOLUMES=shop notes", 'write notes after FILE= or inside VOLUMES="..."'),
-        ("update APP=notes UNOD=1", "has no UNOD; it has APP UNDO KEEP UNATTENDED"),
+        ("update APP=notes UNOD=1", "has no UNOD; it has APP UNDO KEEP_DATA SERVICE KEEP"),
         ("update APP=notes undo", "write UNDO=1"),
         ("ps web", "write SERVICE=web"),
         ("backup-test lab.age", "tests the scheduled backups of all volumes"),

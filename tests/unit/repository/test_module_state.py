@@ -20,6 +20,7 @@ from components.run import begin_run, shared
 ROOT = Path(__file__).parents[3]
 # Each result follows from the arguments and from cloudlet's own files, so it holds in every run.
 PURE_CACHES = {
+    "components.images.versions.tag_versions.parse",
     "components.compose.checks.misplaced_keys._places",
     "components.compose.checks.specification._validator",
     "components.compose.folders.filler.read_script",
