@@ -24,7 +24,7 @@ _ARGUMENTS: Final = {
     "name": ("add",),
     "phone": ("restore", "drill", "cp", "run"),
     "port": (),
-    "service": (),
+    "service": ("update",),
     "to": (),
     "volume": (),
     "word": (),
