@@ -36,11 +36,12 @@ class _Request:
 
 def _give_argument(context: click.Context, option: click.Parameter, words: tuple[str, ...]) -> None:
     name = option.opts[0].lstrip("-")
-    if name == "file" and words and (len(words) > 1 or not words[0]):
+    if not words:
+        return
+    if name == "file" and (len(words) > 1 or not all(words)):
         raise click.UsageError("FILE is empty, or given twice; name one file, or leave it out")
-    if words:
-        value = words[0] if name == "file" else words
-        context.default_map = {**(context.default_map or {}), name: value}
+    value = "".join(words) if name == "file" else words
+    context.default_map = {**(context.default_map or {}), name: value}
 
 
 # An option in the place of an argument. With those, make passes its variables by name.
