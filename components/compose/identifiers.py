@@ -34,6 +34,8 @@ ONE_WRITER_LABEL = "cloudlet.one-writer"
 ACCEPT_LABEL = "cloudlet.accept"
 # Marks a service to which an update's rollback gave its old definition. It has the image tried.
 ROLLED_BACK_LABEL = "cloudlet.rolled-back"
+# The rollout removes this label, so it marks services of an `up` that is running or was killed.
+EARLY_LABEL = "cloudlet.started-early"
 # Says which spec a rollout has sent last (see stacks/rollouts/rollout_changes.py).
 SENT_LABEL = "cloudlet.sent"
 # A scheduled job has these labels, and its container has RUN_LABEL (see services/jobs.py).

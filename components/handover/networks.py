@@ -17,10 +17,12 @@ from components.remote.parallel import map_all
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of
 from components.run import shared
-from components.services import leftovers
+from components.services import held_spec, leftovers
+from components.services.held_spec import OldNetworks
+from components.storage.unfinished.decision import Resume, decide
+from components.storage.unfinished.snapshot import Snapshot
 
-from . import predecessors, resuming
-from .held_spec import OldNetworks
+from . import predecessors
 from .network_plan import overlap, own_subnets
 
 
@@ -100,10 +102,10 @@ def _resume(manager: Engine, services: Collection[str]) -> None:
     # The caller's error is the one to report, and `status` names what is still stopped.
     with suppress(PhoneError):
         specs = predecessors.all_specs(manager)
-        for name, record in predecessors.stopped(specs).items():
-            # Rollouts run in a different process, so any successor may be in the middle of one.
-            if name in services and not resuming.obstacle(record, specs, record["successors"]):
-                predecessors.resume(manager, name)
+        # Rollouts run in a different process, so any successor may be in the middle of one.
+        for action in decide(Snapshot(specs=specs, coming=held_spec.successors_in(specs))):
+            if isinstance(action, Resume) and action.service in services:
+                action.run(manager)
 
 
 def _in_use(network: Network, blockers: Sequence[Mapping[str, Any]], user: str) -> str:

@@ -1,16 +1,14 @@
 """Stops a service for its successor, and starts it again if that fails."""
 
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator
 from functools import partial
 
-from components.base.retries import attempts
 from components.project.hints import hint
 from components.remote import host_cache
 from components.remote.engine_api import Engine, EngineError
-from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service, update_spec
 from components.remote.swarm_objects import ServiceSpec
-from components.services import job_runs, jobs, stopping
+from components.services import held_spec, job_runs, jobs, stopping
 from components.services.readiness.health_checks import declares_health_check
 from components.services.readiness.port_probe import opened_ports
 from components.services.readiness.ports import AwaitedPorts, ContainerPort
@@ -18,12 +16,8 @@ from components.services.readiness.task_records import is_wanted
 from components.services.readiness.waiting import ServiceFailedError, Startup, wait_converged
 from components.services.specs import one_time
 from components.services.volume_data import restore_advice
+from components.storage.unfinished.decision import why_idle
 from components.storage.volumes import anonymous_volumes
-
-from . import held_spec, resuming
-
-# Swarm frees a port of the routing mesh a moment after its service has dropped it.
-_PORT_PAUSES = (0.2, 0.5, 1, 2, 4, 8)
 
 
 def refuse_data_loss(manager: Engine, services: Collection[str], stacks: Collection[str]) -> None:
@@ -94,25 +88,9 @@ def detach(manager: Engine, service: str, networks: held_spec.OldNetworks) -> No
         update_spec(manager, f"/services/{service}", partial(held_spec.detach, networks=networks))
 
 
-def with_free_ports(send: Callable[[], None]) -> None:
-    """Calls ``send``, and repeats that while Swarm still counts a port as in use."""
-    for is_last in attempts(_PORT_PAUSES):
-        try:
-            send()
-            return
-        except EngineError as error:
-            if is_last or "already in use" not in error.reason:
-                raise
-
-
 def all_specs(manager: Engine) -> dict[str, ServiceSpec]:
     """Returns the spec of each service, by its name."""
     return {service["Spec"]["Name"]: service["Spec"] for service in manager.get("/services")}
-
-
-def stopped(specs: Mapping[str, ServiceSpec]) -> dict[str, held_spec.Record]:
-    """Returns the record of each service that is stopped for a handover."""
-    return {name: record for name, spec in specs.items() if (record := held_spec.record_of(spec))}
 
 
 def edit_record(manager: Engine, service: str, change: Callable[[ServiceSpec], None]) -> None:
@@ -125,12 +103,6 @@ def edit_record(manager: Engine, service: str, change: Callable[[ServiceSpec], N
             raise
 
 
-def resume(manager: Engine, service: str) -> None:
-    """Sends the spec that a service had before its handover. Raises PhoneError."""
-    change = partial(held_spec.resume, find_network=partial(_find_network, manager))
-    with_free_ports(partial(update_spec, manager, f"/services/{service}", change))
-
-
 def report_start(
     manager: Engine,
     service: str,
@@ -140,7 +112,7 @@ def report_start(
     """Waits for a service that was resumed, and yields what has become of it. A backup helps only
     if the service ``may_have_new_data``; otherwise, restoring it would lose data for nothing."""
     spec = inspect_service(manager, service)["Spec"]
-    if reason := resuming.why_idle(spec, record):
+    if reason := why_idle(spec, record):
         yield f"the old {service} stays stopped until the next `{hint('up')}`: {reason}"
         return
     if not record["was_running"] or jobs.schedule_of(spec):
@@ -169,15 +141,3 @@ def _awaited(record: held_spec.Record) -> AwaitedPorts:
     used = published.intersection(record["listened"])
     ports = frozenset(map(ContainerPort, used or record["listened"]))
     return AwaitedPorts(ports=ports, needs_all=bool(used))
-
-
-def _find_network(manager: Engine, names: list[str]) -> str:
-    ids = {
-        network["Name"]: network["Id"]
-        for network in manager.get("/networks")
-        if network["Scope"] == "swarm"
-    }
-    for name in names:
-        if name in ids:
-            return ids[name]
-    raise PhoneError(f"the network {names[-1]} does not exist yet")

@@ -16,6 +16,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.run import shared
+from components.services import held_spec, resuming
 from components.services.readiness.convergence import Progress
 from components.services.readiness.ports import ContainerPort
 from components.services.readiness.waiting import progress_of
@@ -23,8 +24,10 @@ from components.services.sending import update_service, wants_tasks
 from components.services.specs.docker_spec import constraints_of, stack_of
 from components.services.specs.drift import changed_keys
 from components.services.volume_data import has_new_version_run
+from components.storage.unfinished.decision import Resume, decide
+from components.storage.unfinished.snapshot import Snapshot
 
-from . import held_spec, predecessors, resuming, unfinished
+from . import predecessors, unfinished
 
 
 class HandoverProps(TypedDict, total=False):
@@ -168,7 +171,7 @@ class ServiceHandover:
     def send(self, send_spec: Callable[[], None]) -> None:
         """Calls ``send_spec``, and waits for the ports that a predecessor has just given up."""
         if self._is_expected:
-            predecessors.with_free_ports(send_spec)
+            resuming.with_free_ports(send_spec)
         else:
             send_spec()
 
@@ -222,7 +225,8 @@ class ServiceHandover:
 
             self._withdraw()
             self._release_predecessors()
-            for name in predecessors.stopped(predecessors.all_specs(self._manager)):
+            specs = predecessors.all_specs(self._manager)
+            for name in (name for name in specs if held_spec.record_of(specs[name])):
                 try:
                     resumed |= self._resume_unless_replaced(name)
                 except PhoneError as error:
@@ -299,11 +303,11 @@ class ServiceHandover:
             # Before the specs are read, so that a rollout which ends meanwhile is in one of them.
             coming = unfinished.in_rollout() - {self._service}
             specs = predecessors.all_specs(self._manager)
-            record = held_spec.record_of(specs[name]) if name in specs else None
-            if record is None or resuming.obstacle(record, specs, coming):
-                return {}
-            predecessors.resume(self._manager, name)
-            return {name: record}
+            for action in decide(Snapshot(specs=specs, coming=coming)):
+                if isinstance(action, Resume) and action.service == name:
+                    action.run(self._manager)
+                    return {name: action.record}
+            return {}
 
 
 def _only_waits(progress: Progress) -> bool:

@@ -8,6 +8,7 @@ this also covers what the program's process or a killed `up` has stopped.
 from collections.abc import Collection, Generator, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from threading import Thread
 from typing import Any, Final, TypedDict
 
@@ -25,9 +26,10 @@ from components.services.readiness.convergence import ALIVE
 from components.services.readiness.waiting import progress_of
 from components.services.specs.disk_marks import mounts_of
 from components.state.records import Saved
+from components.storage.unfinished.decision import Resume, StayHandedOver, decide, why_idle
+from components.storage.unfinished.snapshot import Snapshot
 
-from . import network_plan, predecessors, resuming
-from .held_spec import Record
+from . import network_plan, predecessors
 
 # The input of a ``Compatibility`` with a :class:`Watch`. Pulumi's state does not get it.
 WATCH: Final = "watched_handovers"
@@ -133,32 +135,35 @@ def _settle(swarm: _Swarm, deadline: Deadline) -> None:
         swarm.error = str(error)
         return
     lines: dict[str, str] = {}
-    free: list[tuple[ServiceSpec, Record]] = []
-    for name, record in sorted(predecessors.stopped(specs).items()):
-        obstacle = resuming.obstacle(record, specs)
+    free: list[Resume] = []
+    for action in decide(Snapshot(specs=specs)):
+        if not isinstance(action, Resume | StayHandedOver):
+            continue
+        name, record = action.service, action.record
+        obstacle = "" if isinstance(action, Resume) else action.reason
         # As after `--target`, no edit needs a correction if the successor has simply come.
         has_failed = not shared(_Run).failed.isdisjoint([name, *record["successors"]])
         may_be_wrong = has_failed or record["is_final"] or not obstacle
         if in_rollout():
             obstacle = "the run was ended during a rollout"
-        if record["was_running"] or resuming.why_idle(specs[name], record):
+        if record["was_running"] or why_idle(specs[name], record):
             reason = obstacle or "Pulumi has ended the run first"
             lines[name] = _stays_stopped(name, reason, may_be_wrong=may_be_wrong)
-        if not obstacle:
-            free.append((specs[name], record))
+        if isinstance(action, Resume) and not obstacle:
+            free.append(action)
     swarm.lines = lines
-    map_all(lambda service: _start(swarm.access, lines, deadline, *service), free, _AT_ONCE)
-    _add_waiting(swarm.access, lines)
+    map_all(partial(_start, swarm.access, lines, deadline, specs), free, _AT_ONCE)
+    _add_waiting(swarm.access, lines, free)
 
 
 def _start(
     access: Mapping[str, Any],
     lines: dict[str, str],
     deadline: Deadline,
-    spec: ServiceSpec,
-    record: Record,
+    specs: Mapping[str, ServiceSpec],
+    action: Resume,
 ) -> None:
-    name = spec["Name"]
+    name, spec = action.service, specs[action.service]
 
     def say(line: str) -> None:
         if name in lines:
@@ -172,14 +177,16 @@ def _start(
                 if deadline.expired:
                     return
                 clock.sleep(_POLL_SECONDS)
-            predecessors.resume(manager, name)
+            action.run(manager)
     except PhoneError as error:
         say(_stays_stopped(name, str(error)))
         return
-    if reason := resuming.why_idle(spec, record):
+    if reason := why_idle(spec, action.record):
         say(_stays_stopped(name, reason, may_be_wrong=False))
+    elif jobs.schedule_of(spec):
+        say("")
     else:
-        say("" if jobs.schedule_of(spec) else _starts_again(name))
+        say(f"{action.words}; `{hint('status')}` shows whether it runs")
 
 
 def _has_tasks(manager: Engine, service: str) -> bool:
@@ -188,9 +195,9 @@ def _has_tasks(manager: Engine, service: str) -> bool:
     return bool(nodes and nodes - down_node_ids(manager.get("/nodes")))
 
 
-def _add_waiting(access: Mapping[str, Any], lines: dict[str, str]) -> None:
+def _add_waiting(access: Mapping[str, Any], lines: dict[str, str], free: list[Resume]) -> None:
     """Corrects the lines of the started services for which Swarm finds no phone."""
-    if not (started := [name for name, line in lines.items() if line == _starts_again(name)]):
+    if not (started := [one.service for one in free if one.words in lines.get(one.service, "")]):
         return
     clock.sleep(_SCHEDULING_SECONDS)
     with suppress(PhoneError), manager_of(access) as manager:
@@ -200,13 +207,6 @@ def _add_waiting(access: Mapping[str, Any], lines: dict[str, str]) -> None:
                     f"the old {name} cannot start again yet: {reason}; `{hint('status')}` says "
                     "what it needs"
                 )
-
-
-def _starts_again(service: str) -> str:
-    return (
-        f"the old {service} starts again, because its handover has not ended; `{hint('status')}` "
-        "shows whether it runs"
-    )
 
 
 def _stays_stopped(service: str, reason: str, *, may_be_wrong: bool = True) -> str:

@@ -16,6 +16,7 @@ import pulumi
 from components.base.hook_threads import in_thread
 from components.base.polling import Deadline
 from components.compose import Service, StackSpec
+from components.compose.identifiers import EARLY_LABEL
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
@@ -25,8 +26,6 @@ from .sending import update_service
 from .specs.disk_marks import may_be_on_disk
 from .specs.periodic import LONG_DELAY
 
-# The rollout removes this label, so it marks services of an `up` that is running or was killed.
-EARLY_LABEL = "cloudlet.started-early"
 _POLL_SECONDS = 0.1
 _TIMEOUT_SECONDS = 5.0
 

@@ -12,7 +12,6 @@ from enum import StrEnum
 from components.compose.identifiers import (
     NOWHERE,
     OWNER_STOPPED_LABEL,
-    ROLLED_BACK_LABEL,
     SCHEDULE_LABEL,
     TIMETABLE_LABEL,
     TIMEZONE_LABEL,
@@ -41,28 +40,6 @@ class Hold(StrEnum):
     """An older release has handed the proxy's ports to a service."""
     HANDOVER = "cloudlet.stopped-for-handover"
     """A successor needs what the service had. Its own rollout, or its deletion, ends the hold."""
-
-
-_REASONS = {
-    Hold.UPDATE: "an update of its stack has not ended",
-    Hold.MOVE: "the work on one of its volumes has not ended",
-    Hold.NEWER_DATA: "its image is older than its data",
-    Hold.RENEWAL: "the renewal of one of its volumes has not ended",
-    Hold.PORTS: "a different service has its ports",
-}
-
-
-def awaits_rollout(spec: ServiceSpec) -> bool:
-    """Returns whether the work on a service's data has stopped or reverted it, and left the rest to
-    `up`. A command that still works on one of its volumes keeps it stopped."""
-    labels = spec.get("Labels") or {}
-    marks = (Hold.UPDATE, Hold.NEWER_DATA, Hold.RENEWAL, ROLLED_BACK_LABEL)
-    return Hold.MOVE not in labels and any(mark in labels for mark in marks)
-
-
-def reason(spec: ServiceSpec) -> str:
-    """Returns why a service is held, apart from a handover; empty if it is not."""
-    return next((_REASONS[hold] for hold in of(spec) if hold in _REASONS), "")
 
 
 def of(spec: ServiceSpec) -> list[Hold]:

@@ -6,7 +6,7 @@ from functools import partial
 from typing import Any
 
 from components.base.polling import poll, wait_until
-from components.compose.identifiers import NAMESPACE_LABEL
+from components.compose.identifiers import EARLY_LABEL, NAMESPACE_LABEL
 from components.project.hints import hint
 from components.project.program_terms import setting_name
 from components.remote.engine_api import Engine, EngineError
@@ -14,7 +14,6 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 
 from . import stopping
-from .early_start import EARLY_LABEL
 from .sending import wants_tasks
 
 # A phone keeps a deleted network, and its name, until the containers in it have stopped.

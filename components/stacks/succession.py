@@ -15,12 +15,12 @@ from components.compose.secret_places import masked
 from components.dynamic import aliases, program_state
 from components.handover import limited, name_plan, network_plan, networks, service_plan
 from components.handover.claims import Claims
-from components.handover.held_spec import OldNetworks
 from components.handover.services import HandoverProps
 from components.handover.unfinished import Watch, left_stopped
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of, update_spec
 from components.run import shared
+from components.services.held_spec import OldNetworks
 from components.state import identities
 from components.state.records import Saved
 from components.state.stacks import ServiceRecord

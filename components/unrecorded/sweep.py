@@ -6,7 +6,8 @@ from contextlib import AbstractContextManager
 from components.remote.engine_api import Engine
 from components.remote.parallel import map_all
 from components.run import shared
-from components.services import leftovers, stopping
+from components.services import leftovers
+from components.storage.unfinished.decision import StopEarlyStart
 
 from .objects import KINDS, Found
 from .verdict import Verdict
@@ -42,8 +43,9 @@ def begin(connect: Connect, verdict: Verdict, echo: Echo) -> Verdict:
     def end_service(service: Found) -> None:
         with connect() as manager:
             if service in verdict.unfinished:
-                echo(f"stopping {service}: an interrupted run has started it, but not deployed it")
-                stopping.drain(manager, service.id)
+                action = StopEarlyStart(service.name)
+                echo(action.words)
+                action.run(manager)
             else:
                 _remove(manager, entry(service), echo)
 

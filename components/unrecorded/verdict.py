@@ -12,10 +12,10 @@ from dataclasses import dataclass, replace
 from typing import Self, cast
 
 from components.remote.swarm_objects import ServiceSpec
-from components.services.early_start import EARLY_LABEL
-from components.services.sending import wants_tasks
 from components.state.records import Saved
 from components.state.stacks import ServiceRecord
+from components.storage.unfinished.decision import StopEarlyStart, decide
+from components.storage.unfinished.snapshot import Snapshot
 
 from .ledger import Ledger
 from .objects import Found, Wanted, jobs_in, recorded_in, undeletable_ids
@@ -95,10 +95,7 @@ def _unrecorded(swarm: Sequence[Found], saved: Saved, ledger: Ledger) -> list[Fo
 
 def _unfinished(objects: Iterable[Found], saved: Saved) -> list[Found]:
     begun = {record.service_id for record in ServiceRecord.all(saved)}
-    early = (old for old in objects if EARLY_LABEL in old.labels)
-    return [old for old in early if old.id not in begun and _is_started(old)]
-
-
-def _is_started(service: Found) -> bool:
-    spec = cast("ServiceSpec", service.spec)
-    return wants_tasks(spec) or bool(spec["TaskTemplate"].get("Networks"))
+    found = {old.name: old for old in objects if old.kind == "services" and old.id not in begun}
+    specs = {name: cast("ServiceSpec", old.spec) for name, old in found.items()}
+    actions = decide(Snapshot(specs=specs))
+    return [found[action.service] for action in actions if isinstance(action, StopEarlyStart)]

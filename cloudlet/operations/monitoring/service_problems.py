@@ -17,6 +17,15 @@ from components.project.own_program import is_in_code
 from components.project.program_terms import lab_source
 from components.services.readiness.listening import LISTEN_TIMEOUT_SECONDS
 from components.storage.downgrades.image_history import contrast, is_same_image
+from components.storage.unfinished.decision import (
+    Action,
+    Resume,
+    RollOut,
+    StayHandedOver,
+    StayHeld,
+    decide,
+)
+from components.storage.unfinished.snapshot import Snapshot
 
 EARLY_EXIT = "exit code 0, although the service should keep running"
 _ELSEWHERE = "where you made it, because cloudlet did not deploy it"
@@ -56,6 +65,7 @@ def of_services(
     for name in missing(running, recorded):
         text = f"{name} is missing in the swarm; `{hint('refresh up')}` recreates it"
         yield Problem(kind="service-missing", subject=name, message=text)
+    unfinished = decide(Snapshot.of(running.service_objects))
     for service in running.services:
         if service.scheduled or service.one_off_of:
             continue
@@ -68,7 +78,7 @@ def of_services(
         recent_failures.sort(key=lambda failure: failure.at)
         judged = _without_stale_rollback(service, running, recent_failures)
         if fault := _stranded(service, running, off) or _fault(
-            judged, running, recorded, recent_failures
+            judged, running, recorded, recent_failures, unfinished
         ):
             yield Problem(kind=fault[0], subject=service.name, message=f"{service.name} {fault[1]}")
         elif text := _changed_image(service, running, recorded):
@@ -180,13 +190,11 @@ def _fault(
     running: SwarmSnapshot,
     recorded: RecordedState,
     failures: Sequence[TaskFailure],
+    unfinished: Sequence[Action],
 ) -> tuple[str, str] | None:
     """Returns the kind and the description of the service's problem, if it has one."""
-    if service.is_handed_over:
-        return "service-scaled-down", (
-            f"was stopped for a handover by an `up` that did not succeed; run `{hint('up')}` "
-            "again, with the corrected or the old files"
-        )
+    if text := _handover(service, unfinished):
+        return "service-scaled-down", text
     if service.waiting and one_off_place.has_writer(service.name, running):
         return "service-lacks-tasks", "waits until the command of `run` on its data has ended"
     if loop := _crash_loop(service, failures):
@@ -199,7 +207,7 @@ def _fault(
         return "service-restarts", f"{text}. {_RUN_ONCE}" if last.error == EARLY_EXIT else text
     deployed_replicas = recorded.replicas.get(service.name, 0)
     if service.wanted < deployed_replicas and not service.job and not service.is_kept_ended:
-        return "service-scaled-down", _why_scaled_down(service, deployed_replicas)
+        return "service-scaled-down", _why_scaled_down(service, deployed_replicas, unfinished)
     if service.resting and failures and _is_last_run(failures[-1], service, running):
         error = failed_tasks.explain(failures[-1].error, service.name, running)
         return "job-failed", (
@@ -213,10 +221,22 @@ def _fault(
     return "service-lacks-tasks", f"runs {service.running} of {service.wanted} tasks: {reason}"
 
 
-def _why_scaled_down(service: SwarmService, deployed: int) -> str:
+def _handover(service: SwarmService, unfinished: Sequence[Action]) -> str:
+    for action in unfinished:
+        if isinstance(action, Resume | StayHandedOver) and action.service == service.name:
+            obstacle = f", and {action.reason}" if isinstance(action, StayHandedOver) else ""
+            return (
+                f"was stopped for a handover by an `up` that did not succeed{obstacle}; run "
+                f"`{hint('up')}` again, with the corrected or the old files"
+            )
+    return ""
+
+
+def _why_scaled_down(service: SwarmService, deployed: int, unfinished: Sequence[Action]) -> str:
     repair = hint("refresh up")
-    if reason := service.held_because:
-        return f"is stopped, because {reason}; if no command is running, run `{repair}`"
+    for action in (one for one in unfinished if isinstance(one, RollOut | StayHeld)):
+        if action.service == service.name and action.reason:
+            return f"is stopped, because {action.reason}; if no command is running, run `{repair}`"
     return f"was scaled down from {deployed} to {service.wanted} tasks; `{repair}` scales it back"
 
 

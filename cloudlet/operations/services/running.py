@@ -24,8 +24,7 @@ from components.remote.swarm_objects import (
     ServiceSpec,
     TaskObject,
 )
-from components.services import holds, unnamed_data
-from components.services.holds import Hold
+from components.services import unnamed_data
 from components.services.jobs import JobState, state_of
 from components.services.readiness import out_of_memory, unhealthy_exits
 from components.services.readiness.convergence import (
@@ -128,8 +127,6 @@ class SwarmService:
     """The ids of its tasks that exited with 0, although it is meant to keep running."""
     is_stopped: bool = False
     """Whether its stack has ``stopped: true``."""
-    is_handed_over: bool = False
-    held_because: str = ""
     is_kept_ended: bool = False
     """Whether `up` has scaled it to 0 because it has completed."""
     filled_version: str = ""
@@ -336,8 +333,6 @@ def _service(
         early_exits=frozenset(task for task, error in progress.failed.items() if error == ENDS),
         is_stopped=OWNER_STOPPED_LABEL in labels,
         is_kept_ended=is_kept_ended(service),
-        is_handed_over=Hold.HANDOVER in labels,
-        held_because=holds.reason(spec),
         one_off_of=labels.get(ONE_OFF_LABEL, ""),
         filled_version=labels.get(RELEASE_LABEL, ""),
         subpaths=[

@@ -6,8 +6,8 @@ from dataclasses import replace
 from components.images.versions.update_record import Stage, Update
 from components.services import jobs
 from components.services.sending import wants_tasks
+from components.storage.unfinished.updates import Keep
 from components.storage.updates import interrupted, journal, plan, services, steps
-from components.storage.updates.decision import Keep
 from components.storage.updates.journal import Journal, OldService
 from components.storage.updates.swarm_lab import SwarmLab
 from components.storage.volumes import in_swarm

@@ -14,10 +14,12 @@ from components.images.versions.update_record import Stage
 from components.names import proxy
 from components.project.hints import hint
 from components.remote.swarm_objects import ServiceObject
+from components.storage.unfinished.decision import decide
+from components.storage.unfinished.snapshot import Snapshot
 from components.storage.updates.journal import Journal
 
 # It loads Pulumi's SDK, which `status` needs only for an unfinished update.
-lazy from components.storage.updates.decision import Keep, decide
+lazy from components.storage.unfinished.updates import Keep
 
 
 def unfinished(
@@ -25,17 +27,20 @@ def unfinished(
 ) -> Iterator[Problem]:
     """Yields a problem for each unfinished update of a stack that is deployed."""
     deployed = {(service["Spec"].get("Labels") or {}).get(NAMESPACE_LABEL) for service in services}
-    swarm = {service["Spec"]["Name"]: service for service in services}
     in_lock = {stack for stack, stack_lock in _stack_locks(lab).items() if stack_lock.update}
     for stack in sorted(in_lock | {stack for stack in journals if stack in deployed}):
         message = f"the update of {stack} has not ended; `{hint('up')}` ends it"
         if stack in in_lock:
             message = lock_file.unfinished(stack)
-        elif journals[stack].update.stage is Stage.TRYING and isinstance(
-            decide(journals[stack], swarm), Keep
-        ):
+        elif _keeps_data(journals[stack], services):
             message += ", and keeps what users have written since"
         yield Problem(kind="update-unfinished", subject=stack, message=message)
+
+
+def _keeps_data(journal: Journal, services: Iterable[ServiceObject]) -> bool:
+    """Only in a trial does the decision not depend on the tasks, which the snapshot lacks."""
+    actions = decide(Snapshot.of(services, {journal.stack: journal}))
+    return journal.update.stage is Stage.TRYING and any(isinstance(one, Keep) for one in actions)
 
 
 def failed(

@@ -9,9 +9,10 @@ from cloudlet.operations.lifecycle import take_over
 from components.project.hints import hint
 from components.remote import host_cache
 from components.remote.swarm_api import any_manager
+from components.storage.unfinished.decision import RollOut
+from components.storage.unfinished.updates import Keep
 from components.storage.updates import data, interrupted, journal
-from components.storage.updates.decision import Keep
-from components.storage.updates.swarm_lab import Site, stays_stopped
+from components.storage.updates.swarm_lab import Site
 
 
 def end(
@@ -29,7 +30,7 @@ def end(
         take_over.refuse_old(lab.stack.read_state())
         if insists:
             for name in interrupted.abandon(site, written.stack):
-                echo(stays_stopped(name))
+                echo(RollOut(name).words)
         else:
             interrupted.settle(site, written.stack)
 

@@ -14,7 +14,7 @@ import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
 from components.base.errors import CloudletError
-from components.compose.identifiers import NAMESPACE_LABEL
+from components.compose.identifiers import EARLY_LABEL, NAMESPACE_LABEL
 from components.compose.units import whole_numbers
 from components.dynamic import (
     RUN_SECONDS,
@@ -44,7 +44,6 @@ from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import inspect_service, manager_of
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.services import carriers, leftovers, overlap, stopping
-from components.services.early_start import EARLY_LABEL
 from components.services.readiness import allocation, filled_folders
 from components.services.readiness.convergence import is_kept_ended, without_recovered_failures
 from components.services.readiness.explanation import explain

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
-from components.compose.identifiers import OWNER_STOPPED_LABEL
+from components.compose.identifiers import EARLY_LABEL, OWNER_STOPPED_LABEL
 from components.compose.model import UNKNOWN_DEFINITION
 from components.compose.units import whole_numbers
 from components.dynamic import echo_once, show
@@ -18,7 +18,6 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.services import image_volumes, job_runs, jobs, missed_stops, stopping
-from components.services.early_start import EARLY_LABEL
 from components.services.readiness import filled_folders
 from components.services.readiness.health_checks import declares_health_check
 from components.services.readiness.port_probe import opened_ports

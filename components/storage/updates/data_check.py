@@ -15,7 +15,6 @@ from components.project import run_options
 from components.project.hints import hint
 from components.project.run_options import RunOptions
 from components.remote.ssh import Host, PhoneError
-from components.services import holds
 from components.storage.downgrades import downgrade_inputs, version_messages
 from components.storage.downgrades.downgrade_check import DowngradeCheck, Ruling, rule
 from components.storage.downgrades.image_history import is_same_image
@@ -26,15 +25,17 @@ from components.storage.downgrades.version_model import (
     Unverified,
     VersionVerdict,
 )
+from components.storage.unfinished.decision import RollOut, decide
+from components.storage.unfinished.snapshot import Snapshot
+from components.storage.unfinished.updates import Action, Continue
 from components.storage.volumes import consent, shared_databases
 from components.storage.volumes.consent import Consent
 
 from . import data, interrupted, journal, plan
 from .coverage import Coverage
-from .decision import Action, Continue
 from .plan import TrialPlan
 from .steps import UpdateError
-from .swarm_lab import Site, stays_stopped
+from .swarm_lab import Site
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -144,7 +145,7 @@ class DataCheck:
                     self._settle(stack, ())
                     continue
                 for name in {*interrupted.abandon(self._site, stack)} & {*self._versions.declared}:
-                    self._site.echo(stays_stopped(name))
+                    self._site.echo(RollOut(name).words)
                 self._versions.forget()
 
     def _journals(self) -> Mapping[str, journal.Journal]:
@@ -339,7 +340,8 @@ class DataCheck:
         return [service for service in planned if service.image and not has_run(service)]
 
     def _awaiting_rollouts(self) -> list[str]:
-        return [spec["Name"] for spec in self._versions.view.specs if holds.awaits_rollout(spec)]
+        snapshot = Snapshot(specs={spec["Name"]: spec for spec in self._versions.view.specs})
+        return [action.service for action in decide(snapshot) if isinstance(action, RollOut)]
 
 
 def _goes_back(changing: Sequence[PlannedService], verdict: VersionVerdict) -> bool:

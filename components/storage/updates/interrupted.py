@@ -1,26 +1,30 @@
-"""Takes over an update that no run attends any more, and does what ``decision.py`` says."""
+"""Takes over an update that no run attends any more, and does what is decided for it."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from components.base.errors import CloudletError
 from components.images.versions.update_record import Stage, Update
 from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.storage.downgrades.version_model import PlannedService
+from components.storage.unfinished.decision import decide
+from components.storage.unfinished.snapshot import Snapshot
+from components.storage.unfinished.updates import Action, RollBack
 
 from . import journal, services, steps
-from .decision import Action, RollBack, decide
 from .journal import Journal
 from .steps import UpdateError
 from .swarm_lab import Site, SwarmLab, describe
 
 
 def action_for(manager: Engine, written: Journal, planned: Sequence[PlannedService] = ()) -> Action:
-    """Calls :func:`decide` with the swarm as it is now."""
-    swarm = {service["Spec"]["Name"]: service for service in manager.get("/services")}
+    """Returns the action for a journal, with the swarm as it is now."""
+    snapshot = Snapshot.of(manager.get("/services"), {written.stack: written})
     members = services.members(manager, written.stack, written.update.volumes)
     completed = [name for name, service in members.items() if services.has_ended(manager, service)]
-    return decide(written, swarm, planned, completed)
+    actions = decide(replace(snapshot, completed=completed), {written.stack: planned})
+    return next(action for action in actions if isinstance(action, Action))
 
 
 def settle(

@@ -7,12 +7,11 @@ from graphlib import TopologicalSorter
 
 from components.base.polling import poll
 from components.compose.identifiers import OWNER_STOPPED_LABEL, ROLLED_BACK_LABEL
-from components.handover import held_spec, predecessors
 from components.images.versions.image_lock import Locked
 from components.remote.engine_api import Engine
 from components.remote.swarm_api import inspect_service, update_spec
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
-from components.services import holds, job_runs, jobs, stopping, task_history
+from components.services import held_spec, holds, job_runs, jobs, resuming, stopping, task_history
 from components.services.activity import busy
 from components.services.holds import Hold
 from components.services.readiness.convergence import is_done, is_kept_ended
@@ -219,7 +218,7 @@ def revert(manager: Engine, journal: Journal) -> None:
         if "ports" in changed_keys(spec, inspect_service(manager, name)["Spec"]):
             update_spec(manager, f"/services/{name}", _drop_ports)
     for name, spec in reverted.items():
-        predecessors.with_free_ports(partial(update_service, manager, name, spec, ""))
+        resuming.with_free_ports(partial(update_service, manager, name, spec, ""))
 
 
 def _differs(old: ServiceSpec, present: ServiceSpec) -> bool:

@@ -10,6 +10,7 @@ from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host, PhoneError
 from components.storage.downgrades import image_records
+from components.storage.unfinished.decision import RollOut
 
 from . import data, folders, journal, services
 from .journal import Journal
@@ -151,7 +152,7 @@ class SwarmLab:
             staying = {*services.staying(manager, self.journal)} - {*postponed}
             services.start(manager, self.journal, staying)
         for name in postponed:
-            self.site.echo(stays_stopped(name))
+            self.site.echo(RollOut(name).words)
 
     def leave_stopped(self) -> list[str]:
         """Deletes the journal. Returns the stopped services, which only their rollouts start."""
@@ -161,11 +162,6 @@ class SwarmLab:
             stopped = services.held(manager, self.journal)
         self.close()
         return stopped
-
-
-def stays_stopped(service: str) -> str:
-    """Returns the line for a service that an update has left to its next rollout."""
-    return f"{service} stays stopped until `{hint('up')}` deploys it"
 
 
 def describe(stack: str, rollback: Rollback) -> str:

@@ -14,7 +14,7 @@ from components.handover.services import ServiceHandover
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import update_spec
-from components.services import holds, stopping
+from components.services import holds, resuming, stopping
 from components.services.readiness.convergence import is_kept_ended
 from components.services.readiness.waiting import ServiceFailedError
 from components.services.sending import wants_tasks
@@ -348,7 +348,7 @@ def test_a_network_is_deleted_if_its_service_leaves_it_during_the_stop(mesh, mon
 
 def test_a_networks_handover_says_so_if_another_failure_starts_its_service(mesh, monkeypatch):
     mesh.add(spec("web", 1))
-    starts_during_the_stop(mesh, monkeypatch, lambda: predecessors.resume(mesh, "web"))
+    starts_during_the_stop(mesh, monkeypatch, lambda: resuming.resume(mesh, "web"))
     with pytest.raises(PhoneError, match="web uses it again after a different failure"):
         clear(mesh, {"web"})
     assert mesh.specs == {"web": spec("web", 1)}

@@ -3,7 +3,7 @@
 import pytest
 
 from components.compose import load
-from components.services.early_start import EARLY_LABEL
+from components.compose.identifiers import EARLY_LABEL
 from components.services.specs.adoption import idle_service
 from components.stacks.existing import Adoption, from_state, others_services
 from components.state import identities

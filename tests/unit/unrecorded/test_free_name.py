@@ -8,11 +8,10 @@ from typing import Any
 
 import pytest
 
-from components.compose.identifiers import MARK_LABEL, NAMESPACE_LABEL
+from components.compose.identifiers import EARLY_LABEL, MARK_LABEL, NAMESPACE_LABEL
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 from components.services import leftovers
-from components.services.early_start import EARLY_LABEL
 from components.unrecorded import free_name
 from tests.support.fake_manager import ACCESS
 

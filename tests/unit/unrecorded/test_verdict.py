@@ -6,10 +6,9 @@ from contextlib import nullcontext
 import pytest
 
 from components.compose import load
-from components.compose.identifiers import MARK_LABEL, NAMESPACE_LABEL
+from components.compose.identifiers import EARLY_LABEL, MARK_LABEL, NAMESPACE_LABEL
 from components.remote.engine_api import EngineError
 from components.services import leftovers, stopping
-from components.services.early_start import EARLY_LABEL
 from components.services.specs.adoption import idle_service, network_spec
 from components.unrecorded import sweep
 from components.unrecorded.ledger import Ledger, marks_of

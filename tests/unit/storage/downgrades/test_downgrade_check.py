@@ -14,7 +14,6 @@ from components.images.versions.lock_file import StackLock
 from components.images.versions.update_record import Stage, Update
 from components.placement.pipeline import Ingress, place
 from components.remote.ssh import PhoneError
-from components.services import holds
 from components.services.holds import Hold
 from components.storage.downgrades import (
     downgrade_check,
@@ -26,6 +25,8 @@ from components.storage.downgrades import (
 from components.storage.downgrades.downgrade_check import DowngradeCheck, Ruling, rule
 from components.storage.downgrades.image_records import SwarmView
 from components.storage.downgrades.version_model import VolumeState
+from components.storage.unfinished.decision import RollOut, decide
+from components.storage.unfinished.snapshot import Snapshot
 from components.storage.volumes import in_swarm
 from components.storage.volumes.consent import Consent
 
@@ -175,7 +176,7 @@ def test_a_new_home_starts_no_deployed_service_on_newer_data_until_up_admits_it(
 
     lab.view = replace(lab.view, homes={"x_data": ["b"]})
     assert lab.up(OLD).refusal
-    assert holds.awaits_rollout(spec)
+    assert [type(action) for action in decide(Snapshot(specs={"web": spec}))] == [RollOut]
 
 
 def test_a_home_that_keeps_its_label_is_not_asked(lab):

@@ -4,12 +4,11 @@ from itertools import batched
 
 import pytest
 
-from components.handover import resuming
-from components.services import holds
 from components.stacks.rollouts import rollout_changes
-from components.storage.updates import decision, interrupted, services
+from components.storage.unfinished import handovers, updates
+from components.storage.unfinished.updates import Cancel, Continue, Keep, RollBack
+from components.storage.updates import services
 from components.storage.updates.data_check import DataCheck
-from components.storage.updates.decision import Cancel, Continue, Keep, RollBack
 from tests.support.interrupted_lives import live
 
 QUICK, MORE = range(110), range(110, 400)
@@ -27,7 +26,8 @@ def test_no_write_vanishes_no_old_version_meets_new_data_and_one_up_ends_it(tmp_
 
 def deciding(mistake):
     """Returns the patch with which ``mistake`` changes each action."""
-    return interrupted, "decide", lambda *facts: mistake(decision.decide(*facts))
+    right = updates.action_for
+    return updates, "action_for", lambda *facts: mistake(right(*facts))
 
 
 def instead(right, wrong):
@@ -43,9 +43,9 @@ MISTAKES = {
     "leaves the journal of a removed stack": (DataCheck, "end_removed", lambda *_: None),
 }
 OF_ROLLOUTS = {
-    "leaves a held service stopped": (holds, "awaits_rollout", lambda _: False),
+    "leaves a held service stopped": (DataCheck, "_awaiting_rollouts", lambda _: []),
     "trusts the state after a kill": (rollout_changes, "is_unrecorded", lambda *_: False),
-    "starts a service beside its successor": (resuming, "obstacle", lambda *_: ""),
+    "starts a service beside its successor": (handovers, "obstacle", lambda *_: ""),
 }
 
 

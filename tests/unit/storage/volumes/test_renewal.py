@@ -14,9 +14,10 @@ from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from components.project.run_options import RENEW, VARIABLE, RunOptions
 from components.remote.ssh import PhoneError
-from components.services import holds
 from components.services.sending import wants_tasks
 from components.stacks.rollouts import rollout
+from components.storage.unfinished.decision import RollOut, decide
+from components.storage.unfinished.snapshot import Snapshot
 from components.storage.volumes import renewal
 from tests.support.fake_manager import Manager
 from tests.support.home_lab import read, spec_of
@@ -118,7 +119,8 @@ def test_the_next_up_starts_what_a_killed_renewal_has_stopped(lab, monkeypatch, 
     with pytest.raises(SystemExit):
         renewal.renew(manager, spec)
     assert not wants_tasks(service["Spec"])
-    assert holds.awaits_rollout(service["Spec"])
+    [action] = decide(Snapshot(specs={"web": service["Spec"]}))
+    assert isinstance(action, RollOut)
 
 
 @pytest.mark.parametrize("names", ["app", "app_web"])

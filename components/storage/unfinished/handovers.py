@@ -1,42 +1,28 @@
-"""Decides from the services' specs and labels whether a stopped one may resume. Does no I/O."""
+"""Decides whether a service that has stopped for a handover may resume. Does no I/O."""
 
-from collections.abc import Collection, Mapping
-
-from components.compose.identifiers import OWNER_STOPPED_LABEL
 from components.remote.swarm_objects import ServiceSpec
 from components.services import holds, jobs
+from components.services.held_spec import Record, has_port, has_volume, record_of
 from components.services.readiness.convergence import ENDED_LABEL
 from components.services.sending import wants_tasks
 
-from .held_spec import Record, has_port, has_volume, record_of
+from .snapshot import Snapshot
 
 
-def obstacle(record: Record, specs: Mapping[str, ServiceSpec], coming: Collection[str] = ()) -> str:
-    """Returns why the record's service must not resume; empty if it may. ``specs`` has all services
-    by name. The rollouts of the ``coming`` ones may send their spec at any moment."""
+def obstacle(record: Record, snapshot: Snapshot) -> str:
+    """Returns why the record's service must not resume; empty if it may."""
     if record["is_final"]:
         return "its data has moved or was renewed"
     names = [
         name
         for name in record["successors"]
-        if name in coming or _has_taken(record, name, specs.get(name))
+        if name in snapshot.coming or _has_taken(record, name, snapshot.specs.get(name))
     ]
     if names:
         return f"it has handed over to {' and '.join(names)}"
     if record["successors"] and not record["was_running"]:
         # Such as a failed successor, whose record has the ports that its predecessor needs.
         return "it has no task to start"
-    return ""
-
-
-def why_idle(spec: ServiceSpec, record: Record) -> str:
-    """Returns why the end of its handover does not start a service that should run; empty if it
-    does, or if there is nothing to start."""
-    if record["was_running"]:
-        return holds.reason(spec)
-    is_job = any(mode.endswith("Job") for mode in spec["Mode"])
-    if is_job and not record["successors"] and OWNER_STOPPED_LABEL not in spec["Labels"]:
-        return "Swarm would repeat this job"
     return ""
 
 

@@ -55,6 +55,12 @@ def record_of(spec: ServiceSpec) -> Record | None:
     return record
 
 
+def successors_in(specs: Mapping[str, ServiceSpec]) -> set[str]:
+    """Returns the services for which any of these has stopped."""
+    records = filter(None, map(record_of, specs.values()))
+    return {name for record in records for name in record["successors"]}
+
+
 def begin(
     spec: ServiceSpec, successors: Collection[str], *, was_running: bool, listened: Collection[int]
 ) -> None:

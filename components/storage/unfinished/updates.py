@@ -4,25 +4,22 @@ Nobody has seen what its services did meanwhile, and Swarm remembers only their 
 the old data returns unasked only if no service that users reach has been started since the backup.
 """
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import ClassVar
 
 from components.images.versions.update_record import Stage, Update
-from components.remote.swarm_objects import ServiceObject, ServiceSpec
+from components.remote.swarm_objects import ServiceSpec
 from components.services import holds
 from components.services.holds import Hold
-from components.services.readiness.convergence import update_state
 from components.services.specs.docker_spec import stack_of
 from components.storage.downgrades.image_history import is_same_image
 from components.storage.downgrades.version_model import PlannedService
+from components.storage.updates import folders, services, steps
+from components.storage.updates.journal import Journal
+from components.storage.updates.steps import Lab, Rollback
 
-from . import folders, services, steps
-from .journal import Journal
-from .steps import Lab, Rollback
-
-# All services of the swarm, by name.
-type Services = Mapping[str, ServiceObject]
+from .snapshot import Snapshot
 
 
 @dataclass(frozen=True)
@@ -71,27 +68,22 @@ class RollBack:
         return steps.roll_back(self.update, lab)
 
 
-type Action = Continue | Keep | Cancel | RollBack
+Action = Continue | Keep | Cancel | RollBack
 
 
-def decide(
-    journal: Journal,
-    swarm: Services,
-    planned: Sequence[PlannedService] = (),
-    completed: Collection[str] = (),
-) -> Action:
+def action_for(journal: Journal, swarm: Snapshot, planned: Sequence[PlannedService]) -> Action:
     """``planned`` has the stack's services that this run is about to start. Without any, the action
-    ends the update. The tasks of the ``completed`` services have all ended with success."""
+    ends the update."""
     update = journal.update
     if update.stage in (Stage.COPYING, Stage.RESTARTING) or update.is_undo:
         return RollBack(update)
     started = _started(journal, swarm)
     if is_restoring := update.stage is Stage.RESTORING:
         # A rollback stops all other services before it changes data.
-        started -= {*completed}
+        started -= {*swarm.completed}
     has_users = any(_may_have_users(name, journal, swarm) for name in started)
     # A service that was removed may have done anything before.
-    is_unknown = not swarm.keys() >= {*(journal.services or update.changed)}
+    is_unknown = not swarm.specs.keys() >= {*(journal.services or update.changed)}
     if is_restoring and not has_users:
         return RollBack(replace(update, may_have_served=update.may_have_served or is_unknown))
     has_met_data = is_unknown or is_restoring or bool(started & {*update.changed})
@@ -105,14 +97,14 @@ def decide(
     return RollBack(update) if has_met_data else Cancel(update)
 
 
-def _started(journal: Journal, swarm: Services) -> set[str]:
+def _started(journal: Journal, swarm: Snapshot) -> set[str]:
     """Returns the update's services that may have had a task since it has stopped them."""
 
-    def may_have_run(name: str, service: ServiceObject) -> bool:
-        spec, old = service["Spec"], journal.services.get(name)
+    def may_have_run(name: str, spec: ServiceSpec) -> bool:
+        old = journal.services.get(name)
         if Hold.UPDATE in holds.of(spec):
             # `docker service rollback` brings the label back.
-            return update_state(service).startswith("rollback")
+            return name in swarm.reverted
         # A completed service gets no hold.
         if old and old.has_ended:
             return not is_same_image(services.image_of(spec), services.image_of(old.spec))
@@ -120,16 +112,16 @@ def _started(journal: Journal, swarm: Services) -> set[str]:
 
     return {
         name
-        for name, service in swarm.items()
-        if services.is_member(service["Spec"], journal.stack, journal.update.volumes)
-        if may_have_run(name, service)
+        for name, spec in swarm.specs.items()
+        if services.is_member(spec, journal.stack, journal.update.volumes)
+        if may_have_run(name, spec)
     }
 
 
-def _may_have_users(name: str, journal: Journal, swarm: Services) -> bool:
+def _may_have_users(name: str, journal: Journal, swarm: Snapshot) -> bool:
     """Returns false for an internal service, unless one of a different stack is in its network."""
-    own = _networks(swarm[name]["Spec"])
-    others = (one["Spec"] for one in swarm.values() if stack_of(one["Spec"]) != journal.stack)
+    own = _networks(swarm.specs[name])
+    others = (spec for spec in swarm.specs.values() if stack_of(spec) != journal.stack)
     return name not in journal.internal or any(own & _networks(spec) for spec in others)
 
 
