@@ -11,6 +11,7 @@ from typing import TypedDict
 from components.base.errors import CloudletError
 from components.compose.storage import home_constraint
 from components.dynamic import show
+from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service
@@ -24,6 +25,7 @@ from components.services.sending import update_service, wants_tasks
 from components.services.specs.docker_spec import constraints_of, stack_of
 from components.services.specs.drift import changed_keys
 from components.services.volume_data import has_new_version_run
+from components.storage.downgrades import downgrade_holds
 from components.storage.unfinished.decision import Resume, decide
 from components.storage.unfinished.snapshot import Snapshot
 
@@ -291,10 +293,15 @@ class ServiceHandover:
 
     def _release_predecessors(self) -> None:
         """Takes the service out of its predecessors' records, unless it still has their volume, as
-        after the rollback to a spec that a killed `up` has sent."""
+        after the rollback to a spec that a killed `up` has sent, or has left data there that is too
+        new for one of them."""
         spec = inspect_service(self._manager, self._service)["Spec"]
         taken = {*map(home_constraint, self._volumes)}
         if wants_tasks(spec) and taken.intersection(constraints_of(spec)):
+            return
+        hosts = host_cache.all_hosts(self._manager)
+        older = downgrade_holds.older_without(self._service, self._manager, hosts, self._volumes)
+        if older.intersection(self._predecessors):
             return
         self._edit_records(partial(held_spec.forget_successor, successor=self._service))
 

@@ -13,9 +13,11 @@ from types import SimpleNamespace
 import components.dynamic
 from components.base.polling import clock
 from components.compose.model import services_by_name
+from components.compose.storage import home_constraint
 from components.dynamic.props import PREVIEW
 from components.handover import predecessors, service_plan, services, unfinished
 from components.handover.claims import Claims
+from components.remote import host_cache
 from components.remote.engine_api import EngineError
 from components.services import stack_order
 from components.services.specs import docker_spec
@@ -115,6 +117,7 @@ class LabWithRollouts(ImitatedLab):
 
     def _roll_out(self, spec, decision, held, site):
         self._site = site
+        host_cache.remember_all(self.hosts)
         for service in stack_order.in_dependency_order(spec.services):
             if (name := f"{spec.name}_{service.name}") in held:
                 continue
@@ -134,6 +137,8 @@ class LabWithRollouts(ImitatedLab):
         ports = wanted["EndpointSpec"].get("Ports", ())
         for port, model in zip(ports, docker_spec._ports(service), strict=True):
             port.update(PublishedPort=model.published, PublishMode=model.mode)
+        constraints = [*map(home_constraint, service.pinned_volumes)]
+        wanted["TaskTemplate"]["Placement"] = {"Constraints": constraints}
         definition = json.dumps(wanted | {"Mode": None}).encode()
         inputs = {
             "service_id": name,

@@ -14,6 +14,8 @@ from tests.support.interrupted_lives import live
 QUICK, MORE = range(110), range(110, 400)
 BATCHES = [
     *batched(QUICK, 10, strict=True),
+    # A successor crashes on data that it has migrated in a killed run.
+    (700855, 900124),
     *(pytest.param(it, marks=pytest.mark.integration) for it in batched(MORE, 58, strict=True)),
 ]
 
