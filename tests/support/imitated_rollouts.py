@@ -17,7 +17,7 @@ from components.compose.storage import home_constraint
 from components.dynamic.props import PREVIEW
 from components.handover import predecessors, service_plan, services, unfinished
 from components.handover.claims import Claims
-from components.remote import host_cache
+from components.remote import host_cache, parallel
 from components.remote.engine_api import EngineError
 from components.services import stack_order
 from components.services.specs import docker_spec
@@ -75,7 +75,7 @@ class LabWithRollouts(ImitatedLab):
             (predecessors, "wait_converged", self._converge),
             (predecessors, "opened_ports", lambda *_: None),
             (unfinished, "echo", self._say),
-            (unfinished, "map_all", lambda work, items, _: [*map(work, items)]),
+            (parallel, "Thread", _in_this_thread),
             (unfinished, "Thread", _in_this_thread),
             (services, "show", self._say),
         ]:
@@ -175,5 +175,5 @@ class LabWithRollouts(ImitatedLab):
             self.on_change()
 
 
-def _in_this_thread(target, args, **_):
+def _in_this_thread(target, args=(), **_):
     return SimpleNamespace(start=lambda: target(*args), join=lambda _: None)
