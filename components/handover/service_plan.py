@@ -131,8 +131,10 @@ def plan(
     stopped = {name: _unfinished(record, records) for name, record in records.items()}
     unfinished = frozenset(name for names in stopped.values() for name in names)
     freed = {name: _freed(record, wanted.get(name)) for name, record in records.items()}
+    # The rollback of an update gives a predecessor all back, also after its successor's rollout.
+    unsure = unfinished | {name for name, names in stopped.items() if names}
     needed = {
-        name: new if name in unfinished else _needed(records.get(name), new)
+        name: new if name in unsure else _needed(records.get(name), new)
         for name, new in wanted.items()
     }
     handovers = tuple(_handovers(_not_empty(freed), _not_empty(needed), global_services))
