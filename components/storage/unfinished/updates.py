@@ -86,7 +86,7 @@ def action_for(journal: Journal, swarm: Snapshot, planned: Sequence[PlannedServi
     is_unknown = not swarm.specs.keys() >= {*(journal.services or update.changed)}
     if is_restoring and not has_users:
         return RollBack(replace(update, may_have_served=update.may_have_served or is_unknown))
-    has_met_data = is_unknown or is_restoring or bool(started & {*update.changed})
+    has_met_data = is_unknown or is_restoring or _has_sent_image(journal, swarm, started)
     if has_users and not has_met_data:
         # Continuing would leave their writes without a backup.
         return Cancel(update)
@@ -116,6 +116,17 @@ def _started(journal: Journal, swarm: Snapshot) -> set[str]:
         if services.is_member(spec, journal.stack, journal.update.volumes)
         if may_have_run(name, spec)
     }
+
+
+def _has_sent_image(journal: Journal, swarm: Snapshot, started: set[str]) -> bool:
+    """Returns whether a changed service has started. A rollback may have stopped it again since."""
+
+    def has_other_image(name: str) -> bool:
+        if (old := journal.services.get(name)) is None or name not in swarm.specs:
+            return False
+        return not is_same_image(services.image_of(swarm.specs[name]), services.image_of(old.spec))
+
+    return any(name in started or has_other_image(name) for name in journal.update.changed)
 
 
 def _may_have_users(name: str, journal: Journal, swarm: Snapshot) -> bool:
