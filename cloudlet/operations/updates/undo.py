@@ -46,7 +46,7 @@ def undo(app: RunningLab, *, yes: bool, service: str = "", keeps_data: bool = Fa
     if last.stage is Stage.DONE and _is_rolled_back(app, last):
         app.echo(f"the last update of {app.stack} has been rolled back already")
         last = replace(last, volumes=())
-    elif last.stage in (Stage.TRYING, Stage.DONE):
+    elif _needs_consent(last, lab):
         rollback.check_volumes(app, last)
         _check_backups(app, last)
         rollback.check_users(app, last)
@@ -58,6 +58,11 @@ def undo(app: RunningLab, *, yes: bool, service: str = "", keeps_data: bool = Fa
             lines.append(f"To go back with today's data instead, run `{keep}`.")
         confirm("\n".join(lines), yes=yes)
     app.echo(go_back(app, last, lab))
+
+
+def _needs_consent(update: Update, lab: SwarmLab | None) -> bool:
+    """A rollback that was killed before it had stopped the services may not go on unasked."""
+    return update.stage in (Stage.TRYING, Stage.DONE) or bool(lab and journals.keeps_data(lab))
 
 
 def _swarm_name(app: RunningLab, service: str) -> str:
@@ -144,7 +149,7 @@ def undo_in_program(app: RunningStack, *, yes: bool, service: str = "") -> None:
             raise OperationError(f"{only or app.stack} has no update to undo")
         _check_old_version(app.stack, last)
         last = from_what_runs(app, replace(last, is_undo=True))
-    if last.stage in (Stage.TRYING, Stage.DONE):
+    if _needs_consent(last, lab):
         _check_backups(app, last)
         rollback.check_users(app, last)
         confirm(rollback.question(app, last, ()), yes=yes)

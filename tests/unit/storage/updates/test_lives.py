@@ -12,10 +12,15 @@ from components.storage.updates.data_check import DataCheck
 from tests.support.interrupted_lives import live
 
 QUICK, MORE = range(110), range(110, 400)
+RARE = (
+    700855,  # a successor crashes on data that it has migrated in a killed run
+    4100377,  # an undo follows a rollback that was killed before its first stop
+    4101340,  # a rollback gives a port back after the successor's rollout has succeeded
+    4101734,  # a killed rollback is continued as a trial, and that is killed, too
+)
 BATCHES = [
     *batched(QUICK, 10, strict=True),
-    # A successor crashes on data that it has migrated in a killed run.
-    (700855, 900124),
+    RARE,
     *(pytest.param(it, marks=pytest.mark.integration) for it in batched(MORE, 58, strict=True)),
 ]
 
