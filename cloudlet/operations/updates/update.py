@@ -47,8 +47,7 @@ def update(app: RunningLab, *, yes: bool) -> None:
     lab = journals.pending(app)
     pending = installed.pinnable(app, lab.journal.update) if lab else in_lock
     keeps_data = lab is not None and journals.keeps_data(lab)
-    if pending and (not keeps_data or installed.is_in_files(app, pending)):
-        _resume(app, pending, lab, keeps_data=keeps_data)
+    if pending and _resume(app, pending, lab, keeps_data=keeps_data):
         return
     if lab:
         # The files name a different version by now, which gets an update of its own.
@@ -59,16 +58,21 @@ def update(app: RunningLab, *, yes: bool) -> None:
         install(app, prepared, prepared.began)
 
 
-def _resume(app: RunningLab, pending: Update, lab: SwarmLab | None, *, keeps_data: bool) -> None:
+def _resume(app: RunningLab, pending: Update, lab: SwarmLab | None, *, keeps_data: bool) -> bool:
+    """Returns false, and does nothing, if it would install images that the files no longer name."""
+    installs = keeps_data or pending.stage in (Stage.COPYING, Stage.TRYING)
+    if installs and lab and not installed.is_in_files(app, pending):
+        return False
     app.echo(f"the last update of {app.stack} has not ended, so this run resumes it")
     pending = rollback.with_present_names(app, pending)
-    if keeps_data or pending.stage in (Stage.COPYING, Stage.TRYING):
+    if installs:
         install(app, pending, _start_time(app.now(), pending), keeps_data=keeps_data)
-        return
+        return True
     outcome = undo.go_back(app, pending, lab)
     if not pending.is_undo:
         raise OperationError(f"The update has failed. {outcome}")
     app.echo(outcome)
+    return True
 
 
 def _prepare(app: RunningLab, *, yes: bool) -> Update | None:

@@ -17,6 +17,7 @@ RARE = (
     4100377,  # an undo follows a rollback that was killed before its first stop
     4101340,  # a rollback gives a port back after the successor's rollout has succeeded
     4101734,  # a killed rollback is continued as a trial, and that is killed, too
+    4102646,  # `update` meets an interrupted update of a tag that the files no longer have
 )
 BATCHES = [
     *batched(QUICK, 10, strict=True),
