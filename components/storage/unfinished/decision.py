@@ -14,11 +14,11 @@ from components.remote.swarm_objects import ServiceSpec
 from components.services import held_spec, holds, resuming
 from components.services.held_spec import Record
 from components.services.holds import Hold
-from components.services.sending import wants_tasks
 from components.storage.downgrades.version_model import PlannedService
 
-# These load Pulumi's SDK, which `status` needs only for an unfinished update.
+# These load Pulumi's SDK, which `status` needs only for unfinished work.
 lazy from components.services import stopping
+lazy from components.services.sending import wants_tasks
 
 from . import handovers
 from .snapshot import Snapshot

@@ -4,7 +4,9 @@ from components.remote.swarm_objects import ServiceSpec
 from components.services import holds, jobs
 from components.services.held_spec import Record, has_port, has_volume, record_of
 from components.services.readiness.convergence import ENDED_LABEL
-from components.services.sending import wants_tasks
+
+# It loads Pulumi's SDK, which `status` seldom needs.
+lazy from components.services.sending import wants_tasks
 
 from .snapshot import Snapshot
 
