@@ -193,7 +193,7 @@ def _fault(
     unfinished: Sequence[Action],
 ) -> tuple[str, str] | None:
     """Returns the kind and the description of the service's problem, if it has one."""
-    if text := _handover(service, unfinished):
+    if not service.is_stopped and (text := _handover(service, unfinished)):
         return "service-scaled-down", text
     if service.waiting and one_off_place.has_writer(service.name, running):
         return "service-lacks-tasks", "waits until the command of `run` on its data has ended"

@@ -15,6 +15,7 @@ from cloudlet.operations.monitoring.service_problems import TaskFailure, of_serv
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import ps
 from cloudlet.operations.services.running import SwarmSnapshot
+from components.services import held_spec, holds
 from tests.support.operations_samples import lab as lab_of
 from tests.support.swarm_answers import NOW, service, swarm, task, time
 
@@ -360,3 +361,20 @@ def test_no_restart_is_advised_for_a_page_whose_phone_is_off() -> None:
     found = swarm([web], [task(web, 2)])
     (problem,) = page_problems.of_pages({"Shop": "url"}, {"Shop": "refused"}, found, {"phone-2"})
     assert problem.message.endswith("refused; its service is on phone-2")
+
+
+def handed_over(*, is_stopped: bool) -> SwarmSnapshot:
+    old = service("shop_web")
+    if is_stopped:
+        holds.stop_for_owner(old["Spec"])
+    held_spec.begin(old["Spec"], ["shop_new"], was_running=not is_stopped, listened=())
+    return swarm([old], [])
+
+
+def test_a_service_that_a_handover_has_stopped_is_named() -> None:
+    [line] = named(handed_over(is_stopped=False))
+    assert "shop_web was stopped for a handover" in line
+
+
+def test_a_handover_is_not_blamed_for_a_service_that_its_owner_has_stopped() -> None:
+    assert named(handed_over(is_stopped=True)) == []
