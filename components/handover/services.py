@@ -299,11 +299,16 @@ class ServiceHandover:
         taken = {*map(home_constraint, self._volumes)}
         if wants_tasks(spec) and taken.intersection(constraints_of(spec)):
             return
-        hosts = host_cache.all_hosts(self._manager)
-        older = downgrade_holds.older_without(self._service, self._manager, hosts, self._volumes)
-        if older.intersection(self._predecessors):
+        was_heir = any(self._service in record["heirs"] for record in self._stopped.values())
+        had_volume = self._old_spec and taken.intersection(constraints_of(self._old_spec))
+        if (was_heir or had_volume) and self._may_have_migrated():
             return
         self._edit_records(partial(held_spec.forget_successor, successor=self._service))
+
+    def _may_have_migrated(self) -> bool:
+        hosts = host_cache.all_hosts(self._manager)
+        older = downgrade_holds.older_without(self._service, self._manager, hosts, self._volumes)
+        return older is None or not older.isdisjoint(self._predecessors)
 
     def _resume_unless_replaced(self, name: str) -> dict[str, held_spec.Record]:
         with self._run.lock(name):

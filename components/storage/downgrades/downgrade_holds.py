@@ -4,7 +4,7 @@ The downgrade check of `up` covers the services that it deploys. But Swarm also 
 services once a node is labelled as storing their volume, or a swarm is restored from a backup.
 """
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -17,7 +17,6 @@ from components.services.holds import Hold
 from components.storage.volumes import in_swarm
 
 from . import image_records
-from .image_records import SwarmView
 from .version_messages import describe_held_service
 from .version_model import Downgrade
 
@@ -44,28 +43,27 @@ def hold_older(
     if not homes or not hosts:
         return
     view = replace(image_records.view_of(manager), homes=homes)
-    hold(manager, _older(view, hosts, homes), echo)
+    used = [name for name in homes if any(name in service.mounts for service in view.deployed)]
+    for name, volume in image_records.LabRecords(hosts, view).volumes(used).items():
+        if not volume.is_empty:
+            hold(manager, image_records.older_than(name, volume.record, view.deployed, hosts), echo)
 
 
 def older_without(
     successor: str, manager: Engine, hosts: Mapping[str, Host], volumes: Collection[str]
-) -> set[str]:
+) -> set[str] | None:
     """Returns the services that are too old for the volumes' data once ``successor`` is gone. Its
-    images then count as their own, as after a rename."""
-    if not volumes or not hosts:
-        return set()
+    images then count as their own, as after a rename. ``None`` if a history is unreadable."""
     view = image_records.view_of(manager)
+    states = image_records.LabRecords(hosts, view).volumes(volumes)
+    if not all(state.is_reachable for state in states.values()):
+        return None
     others = [service for service in view.deployed if service.service != successor]
-    return {finding.service for finding in _older(replace(view, deployed=others), hosts, volumes)}
-
-
-def _older(
-    view: SwarmView, hosts: Mapping[str, Host], volumes: Collection[str]
-) -> Iterator[Downgrade]:
-    used = [name for name in volumes if any(name in service.mounts for service in view.deployed)]
-    for name, volume in image_records.LabRecords(hosts, view).volumes(used).items():
-        if not volume.is_empty:
-            yield from image_records.older_than(name, volume.record, view.deployed, hosts)
+    return {
+        finding.service
+        for name, state in states.items()
+        for finding in image_records.older_than(name, state.record, others, hosts)
+    }
 
 
 def hold(manager: Engine, findings: Iterable[Downgrade], echo: Callable[[str], None]) -> None:

@@ -20,6 +20,8 @@ from components.services.readiness.waiting import ServiceFailedError
 from components.services.sending import wants_tasks
 from components.services.stopping import await_no_tasks
 from components.stacks.compatibility import CompatibilityProvider
+from components.storage.downgrades import image_records
+from components.storage.downgrades.image_records import SwarmView
 from components.storage.updates.services import _withdrawn
 
 
@@ -266,6 +268,17 @@ def test_a_successor_that_is_rolled_back_onto_the_volume_keeps_it_alone(mesh, pr
             handover.stop_predecessors()
             raise PhoneError("the old version runs again")
     assert [*mesh.running()] == ["pg"]
+
+
+@pytest.mark.parametrize("has_run_before", [False, True])
+def test_a_volume_with_an_unreadable_history_returns_only_if_no_earlier_run_has_used_it(
+    mesh, monkeypatch, has_run_before
+):
+    monkeypatch.setattr(image_records, "view_of", lambda _: SwarmView(homes={"data": ["off"]}))
+    mesh.add(with_volume(spec("db")))
+    for fails in [False] * has_run_before + [True]:
+        roll_out(mesh, with_volume(spec("pg")), stops=["db"], volumes=["data"], fails=fails)
+    assert [*mesh.running()] == ([] if has_run_before else ["db"])
 
 
 @pytest.mark.parametrize("running_tasks", [0, 1])
