@@ -250,15 +250,10 @@ def _drop_ports(spec: ServiceSpec) -> None:
 
 def start_old(manager: Engine, journal: Journal, show: Callable[[str], None]) -> str:
     """Starts the services after :func:`revert`. Returns why they are unhealthy, if they are."""
-
-    def ran_on_old_data(name: str, old: ServiceSpec) -> bool:
-        # An earlier update has stopped it for good if that has kept its data.
-        is_removed = stack_of(old) == journal.stack and name not in journal.needs
-        return not is_idle(old) and not (is_removed and Hold.UPDATE in holds.of(old))
-
-    olds = {name: old.spec for name, old in journal.services.items()}
+    olds = {name: old.spec for name, old in journal.services.items() if not is_idle(old.spec)}
     names = [name for name in held(manager, journal) if name in olds]
-    start(manager, journal, [name for name in names if ran_on_old_data(name, olds[name])])
+    # One that an earlier update has left stopped may be older than the data which that has kept.
+    start(manager, journal, [name for name in names if Hold.UPDATE not in holds.of(olds[name])])
     return "\n".join(_faults(manager, journal, show))
 
 

@@ -18,6 +18,7 @@ RARE = (
     4101340,  # a rollback gives a port back after the successor's rollout has succeeded
     4101734,  # a killed rollback is continued as a trial, and that is killed, too
     4102646,  # `update` meets an interrupted update of a tag that the files no longer have
+    4105355,  # a service returns to the files after an update has kept newer data
 )
 BATCHES = [
     *batched(QUICK, 10, strict=True),
