@@ -62,6 +62,7 @@ def older_without(
     return {
         finding.service
         for name, state in states.items()
+        if not state.is_empty
         for finding in image_records.older_than(name, state.record, others, hosts)
     }
 
