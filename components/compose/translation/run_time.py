@@ -183,9 +183,9 @@ def _check_bridge_calls(service: Service, spec: StackSpec, draft: Draft) -> None
         if not (bridge := bridge_of(place)):
             continue
         host, text = rf"({re.escape(bridge)}|host\.docker\.internal)", settings_of(service, spec)
-        # The host and the port may be two settings.
-        has_both = re.search(rf"{host}(?![:\w.])", text) and re.search(
-            rf"\b{port.published}\b", text
+        # The host and the port may be two settings. A number in another address is no such port.
+        has_both = re.search(rf"{host}(?![\w.]|:\d)", text) and re.search(
+            rf"(?<![\w.:]){port.published}(?![\w.])", text
         )
         if has_both or re.search(rf"{host}:{port.published}\b", text):
             place.problem(

@@ -227,3 +227,16 @@ def test_a_call_to_dockers_bridge_is_refused_with_host_and_port_in_two_variables
     other = "  db: {image: db, ports: ['172.17.0.1:81:80']}"
     with pytest.raises(ComposeError, match="on Docker's bridge only"):
         load("environment: {HOST: host.docker.internal, PORT: '81'}", other)
+
+
+def test_a_call_to_dockers_bridge_is_refused_with_its_port_in_a_variable_of_the_shell(load):
+    other = "  db: {image: db, ports: ['172.17.0.1:81:80']}"
+    with pytest.raises(ComposeError, match="on Docker's bridge only"):
+        load("command: 'get host.docker.internal:$$PORT', environment: {PORT: '81'}", other)
+
+
+@pytest.mark.parametrize("value", ["db:81", "10.0.81.2", "v1.81"])
+def test_a_number_in_an_address_is_no_port_on_dockers_bridge(load, value):
+    other = "  db: {image: db, ports: ['172.17.0.1:81:81']}"
+    spec = load(f"environment: {{MAIL: host.docker.internal, A: '{value}'}}", other)
+    assert not spec.services["db"].ports
