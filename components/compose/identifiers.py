@@ -36,6 +36,8 @@ ACCEPT_LABEL = "cloudlet.accept"
 ROLLED_BACK_LABEL = "cloudlet.rolled-back"
 # Says which spec a rollout has sent last (see stacks/rollouts/rollout_changes.py).
 SENT_LABEL = "cloudlet.sent"
+# Says which run has changed the image, and from what (see storage/updates/image_changes.py).
+IMAGE_CHANGE_LABEL = "cloudlet.image-change"
 # A scheduled job has these labels, and its container has RUN_LABEL (see services/jobs.py).
 SCHEDULE_LABEL = "cloudlet.schedule"
 TIMEZONE_LABEL = "cloudlet.schedule.timezone"

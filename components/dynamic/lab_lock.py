@@ -59,6 +59,7 @@ class _RunStamp:
 
     def __init__(self) -> None:
         self.stamp: Stamp | None = None
+        self.began = int(time.time())
         self.unstamped: list[paramiko.Channel] = []
         self.mutex = Lock()
 
@@ -132,6 +133,12 @@ def lineage() -> str:
     """Returns the random id that identifies this run's Pulumi state; empty in a preview."""
     stamp = shared(_RunStamp).stamp
     return stamp.lineage if stamp else ""
+
+
+def run_time() -> int:
+    """Returns this run's Unix time. After a roll call, it is later than that of each run before."""
+    run = shared(_RunStamp)
+    return run.stamp.time if run.stamp else run.began
 
 
 def stamp() -> None:

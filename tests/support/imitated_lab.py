@@ -36,6 +36,7 @@ from components.compose.identifiers import (
     PHONE_LABEL,
     VOLUME_LABEL,
 )
+from components.dynamic import lab_lock
 from components.images import pinned_builds
 from components.images.builds.build_context import Context
 from components.images.upstream import NotFoundError, Upstream
@@ -64,7 +65,14 @@ from components.storage.folders.importer import Importer
 from components.storage.folders.mirroring import Mirror
 from components.storage.folders.receipts import Receipts
 from components.storage.gates import with_dependents
-from components.storage.updates import installation, journal, pulling, services, watching
+from components.storage.updates import (
+    image_changes,
+    installation,
+    journal,
+    pulling,
+    services,
+    watching,
+)
 from components.storage.updates.data_check import DataCheck, Decision
 from components.storage.updates.swarm_lab import Site
 from components.storage.updates.trial import taking_part
@@ -438,6 +446,7 @@ class ImitatedLab:
             (downgrade_check, "drain", lambda _, service: self.swarm.pop(service)),
             (obstacles, "other_run", lambda _: ""),
             (RunningStack, "now", lambda _: self.now()),
+            (lab_lock, "run_time", lambda: self._run),
             (take_over, "refuse_old", lambda _: None),
             (take_over, "current_layout", lambda: SimpleNamespace(generated=self.folder)),
             (first_copy, "copy_all", self._copy_all),
@@ -656,6 +665,7 @@ class ImitatedLab:
         """Returns the exit code. ``planned`` then has the image that each service was to get."""
         self.read_files()
         begin_run()
+        self._run = self.now()
         record_in_code(self.in_code)
         is_taken_over = not self.stored
         self._in_state |= self.specs.keys()
@@ -813,7 +823,8 @@ class ImitatedLab:
                 with taking_part(name, "swarm", props, lambda: site) as trial:
                     self._stop_predecessors(spec)
                     before = self.swarm.get(name)
-                    self.send(copy.deepcopy(wanted))
+                    sent = image_changes.recorded(wanted, before or wanted, self._run)
+                    self.send(copy.deepcopy(sent))
                     if before and service.build and not trial and self.crashes(name):
                         self.send(before)
                         raise waiting.ServiceFailedError(f"{name} crashes, and is rolled back")

@@ -71,9 +71,7 @@ def _choose(app: RunningLab, only: str, *, keeps_data: bool) -> tuple[Update, bo
     """Returns the update to undo, and whether its data stays. Raises OperationError."""
     last = installed.last_update_of(app, only)
     with app.manager() as manager:
-        change = previous.last_change(
-            manager.get("/services"), app.stack, only, app.own_lock().failed
-        )
+        change = previous.last_change(manager.get("/services"), app.stack, only, app.own_lock())
     if change and (last is None or _is_later(change, last)):
         services = app.spec.services.items()
         is_harmless = not downgrade_inputs.has_data(app.spec) or all(

@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping
 from operator import itemgetter
 from typing import Any, cast
 
-from components.compose.identifiers import KEPT_LABELS, SENT_LABEL
+from components.compose.identifiers import IMAGE_CHANGE_LABEL, KEPT_LABELS, SENT_LABEL
 from components.compose.model import IMAGE_CHECK
 from components.compose.units import SECOND
 from components.remote.swarm_objects import HealthSpec, ServiceSpec, UpdateSpec
@@ -162,7 +162,7 @@ def _without_additions(key: str, value: Any) -> Any:
         case "volumes":
             return [mount for mount in value if not is_mark(mount)]
         case "deploy.labels":
-            added = (*KEPT_LABELS, SENT_LABEL)
+            added = (*KEPT_LABELS, SENT_LABEL, IMAGE_CHANGE_LABEL)
             return {name: text for name, text in value.items() if name not in added}
         case "deploy.placement":
             # Docker's own client adds the platforms of the image.

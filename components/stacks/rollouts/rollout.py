@@ -67,6 +67,7 @@ from components.storage.downgrades import image_records
 from components.storage.downgrades.image_history import contrast
 from components.storage.folders import mirror_undo
 from components.storage.folders.last_deployment import image_record_in
+from components.storage.updates import image_changes
 from components.storage.updates.swarm_lab import Site
 from components.storage.updates.trial import Trial, taking_part
 from components.storage.volumes import anonymous_volumes, renewal
@@ -439,6 +440,7 @@ def _send(
         spec = keep_equivalent_parts(spec, running["Spec"])
     if props.get("may_start_first"):
         spec = overlap.with_order(manager, spec, running["Spec"], echo_once, restarts=restarts)
+    spec = image_changes.recorded(spec, running["Spec"], lab_lock.run_time())
     login = props.get("login", "")
     handover.send(
         partial(update_service, manager, props["service"], spec, login, restarts=restarts)

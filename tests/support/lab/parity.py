@@ -55,6 +55,11 @@ REASONS = (
         why="the next `up` finds the spec that a killed one has sent",
     ),
     Reason(
+        path=r"service\.Spec\.Labels\.cloudlet\.image-change",
+        docker=ABSENT,
+        why="an undo finds the images that one run has replaced",
+    ),
+    Reason(
         path=r"service\.Spec\.Labels\.cloudlet\.leaves-volume",
         docker=ABSENT,
         ours="yes",

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from copy import deepcopy
 from typing import Any
 
-from components.compose.identifiers import RUN_LABEL, SENT_LABEL, VOLUME_LABEL
+from components.compose.identifiers import IMAGE_CHANGE_LABEL, RUN_LABEL, SENT_LABEL, VOLUME_LABEL
 from components.services.specs.docker_spec import OWN_HOST
 from components.services.specs.update_order import with_written_order
 from tests.support.lab import parity
@@ -42,8 +42,9 @@ def objects(lists: Mapping[str, Any]) -> Objects:
 
     for service in lists["services"]:
         spec = with_written_order(service["Spec"])
-        # Its hash has the ids of networks, which differ from lab to lab.
-        labels = {key: it for key, it in spec.get("Labels", {}).items() if key != SENT_LABEL}
+        # The ids of networks in the hash, and the earlier images, differ from lab to lab.
+        own = (SENT_LABEL, IMAGE_CHANGE_LABEL)
+        labels = {key: it for key, it in spec.get("Labels", {}).items() if key not in own}
         spec = spec | {"Labels": labels}
         add("service", spec["Name"], spec | {"TaskTemplate": _task(spec["TaskTemplate"], names)})
     for network in lists["networks"]:

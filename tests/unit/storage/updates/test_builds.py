@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from itertools import count
+from types import SimpleNamespace
 
 import pytest
 
@@ -12,6 +13,7 @@ from components.images.versions.update_record import Stage, Update
 from components.storage.updates.steps import Rollback
 from components.storage.updates.swarm_lab import describe
 from tests.support.imitated_lab import ImitatedLab
+from tests.support.imitated_rollouts import LabWithRollouts
 
 APP, DB = "acme/app", "acme/db"
 START_FIRST = {"update_config": {"order": "start-first"}, "labels": {"cloudlet.one-writer": "no"}}
@@ -240,3 +242,56 @@ def test_a_rollback_names_a_build_after_its_commit():
     old = {"x_web": build, "x_db": Locked.of("db:1@sha256:2")}
     back = Rollback(update=Update(stage=Stage.DONE, began=1, old=old, new={}))
     assert describe("x", back) == "x runs commit 3f2a9c1d, db:1 again"
+
+
+@pytest.fixture(params=[ImitatedLab, LabWithRollouts])
+def stateless(request, tmp_path, monkeypatch):
+    """The services `a` and `b` have no data. ``deploy`` gives them releases."""
+    lab = request.param(tmp_path, monkeypatch)
+    for _ in range(3):
+        lab.releases.publish(APP)
+        lab.releases.publish(DB)
+
+    def deploy(a, b, **keys):
+        services = {"a": {"image": f"{APP}:1.{a}.0", **keys}, "b": {"image": f"{DB}:1.{b}.0"}}
+        lab.stacks["x"] = {"services": services}
+        assert lab.up() == 0
+
+    def undone(**options):
+        undo.undo(lab.application("x"), yes=True, **options)
+        return [
+            lab.releases.number(lab.swarm[it]["TaskTemplate"]["ContainerSpec"]["Image"])
+            for it in ("x_a", "x_b")
+        ]
+
+    deploy(0, 0)
+    return SimpleNamespace(lab=lab, deploy=deploy, undone=undone)
+
+
+def test_an_undo_takes_back_one_run_however_soon_it_followed_another(stateless):
+    stateless.deploy(1, 0)
+    stateless.deploy(1, 1)
+    assert stateless.undone() == [1, 0]
+    with pytest.raises(OperationError, match="no update to undo"):
+        stateless.undone()
+    assert stateless.undone(service="a") == [0, 0]
+
+
+def test_an_undo_takes_back_all_of_a_slow_run(stateless):
+    stateless.lab.on_change = lambda: setattr(stateless.lab, "time", stateless.lab.time + 3600)
+    stateless.deploy(1, 1)
+    assert stateless.undone() == [0, 0]
+
+
+def test_a_later_edit_hides_no_image_from_an_undo(stateless):
+    stateless.deploy(1, 1)
+    stateless.deploy(1, 1, deploy={"replicas": 2})
+    assert stateless.undone() == [0, 0]
+
+
+def test_an_undo_leaves_an_image_that_somebody_has_set_by_hand(stateless):
+    stateless.deploy(1, 0)
+    container = stateless.lab.swarm["x_a"]["TaskTemplate"]["ContainerSpec"]
+    container["Image"] = stateless.lab.releases.resolve(f"{APP}:1.2.0")
+    with pytest.raises(OperationError, match="no update to undo"):
+        stateless.undone()
