@@ -26,8 +26,10 @@ from components.state.records import Saved
 from .errors import OperationError
 
 ROOT = lab_folder()
-# Pulumi rewrites a local state in place. A command that reads it just then has changed nothing.
-_HALF_WRITTEN = "failed to load checkpoint"
+# Pulumi replaces a local state atomically, but empties the file `.attrs` beside it, and then writes
+# one line (``setAttrs`` in https://github.com/google/go-cloud/blob/master/blob/fileblob/attrs.go).
+# A command that reads it in between has changed nothing. Its next start takes longer than that gap.
+_HALF_WRITTEN = ("failed to load checkpoint: EOF", "EOF")
 _ATTEMPTS = 3
 
 
@@ -223,7 +225,7 @@ class PulumiStack:
         try:
             for _ in range(_ATTEMPTS - 1):
                 done = process.capture(Launch(words, ROOT), given=given)
-                if not done.returncode or _HALF_WRITTEN not in done.stderr:
+                if not done.returncode or _last_error(done.stderr) not in _HALF_WRITTEN:
                     return done
             return process.capture(Launch(words, ROOT), given=given)
         except SetupError as error:
@@ -233,7 +235,7 @@ class PulumiStack:
         done = self._capture(*arguments, given=given)
         if done.returncode == 0:
             return done.stdout
-        if _HALF_WRITTEN in done.stderr:
+        if _last_error(done.stderr) in _HALF_WRITTEN:
             raise OperationError(
                 f"cannot read the Pulumi state of the lab {self.name}: {_last_error(done.stderr)}. "
                 "If a different command is changing the lab, repeat yours when that has ended"

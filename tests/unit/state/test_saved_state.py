@@ -124,11 +124,26 @@ def test_a_state_file_without_a_checkpoint_is_not_an_empty_state(tmp_path, text)
         saved_state.read("school", file, lambda: empty)
 
 
-def test_a_command_waits_out_a_state_that_another_is_writing_or_names_that_cause(monkeypatch):
-    torn = CompletedProcess([], 255, "", "error: failed to load checkpoint: EOF")
+@pytest.mark.parametrize("error", ["failed to load checkpoint: EOF", "EOF"], ids=["config", "ls"])
+def test_a_command_waits_out_a_state_that_another_is_writing_or_names_that_cause(
+    monkeypatch, error
+):
+    torn = CompletedProcess([], 255, "", f"error: {error}")
     answers = [torn, CompletedProcess([], 0, "[]", ""), *[torn] * 3]
     monkeypatch.setattr(pulumi_cli, "Launch", Mock())
     monkeypatch.setattr(pulumi_cli.process, "capture", Mock(side_effect=answers))
     assert PulumiStack(name="school").size() is None
     with pytest.raises(OperationError, match="If a different command is changing the lab"):
         PulumiStack(name="school").size()
+
+
+@pytest.mark.parametrize(
+    "error", ["failed to load checkpoint: unexpected end of JSON input", 'Post "https://a": EOF']
+)
+def test_a_damaged_state_or_a_lost_reply_repeats_no_command(monkeypatch, error):
+    capture = Mock(return_value=CompletedProcess([], 255, "", f"error: {error}"))
+    monkeypatch.setattr(pulumi_cli, "Launch", Mock())
+    monkeypatch.setattr(pulumi_cli.process, "capture", capture)
+    with pytest.raises(OperationError) as failure:
+        PulumiStack(name="school").size()
+    assert (str(failure.value), capture.call_count) == (error, 1)
