@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from cloudlet.pulumi_run import provider_errors
 from cloudlet.pulumi_run.events import (
+    ENGINE_GONE,
     Diagnostic,
     EngineStep,
     Event,
@@ -217,7 +218,7 @@ class Board:
         row = self._owners.get(urn)
         about = [row.name] if row and row.part is not RowKind.LAB and row.name not in text else []
         if severity == "error":
-            if not _ENGINE_SUMMARY.fullmatch(text):
+            if text != ENGINE_GONE and not _ENGINE_SUMMARY.fullmatch(text):
                 self._errors.setdefault(text, {}).update(dict.fromkeys(about))
             return None
         text = ": ".join([*about, text])

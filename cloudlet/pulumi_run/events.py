@@ -15,6 +15,9 @@ Props = Mapping[str, Any]
 
 _COLOUR: Final = re.compile(r"<\{%.*?%\}>|\x1b\[[0-9;]*m")
 
+# The program's error after the engine has ended a failed run. It adds nothing to the cause.
+ENGINE_GONE: Final = "Resource monitor has terminated, shutting down"
+
 
 class Phase(Enum):
     """How far a step has come. The values are Pulumi's names for the events."""

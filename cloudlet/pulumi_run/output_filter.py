@@ -18,6 +18,7 @@ from typing import Final
 from components.history.origin import FOLLOWING
 
 from . import provider_errors
+from .events import ENGINE_GONE
 from .process import WITH_EVENTS
 from .watcher import Watcher
 
@@ -76,7 +77,7 @@ class OutputFilter(Watcher):
         self._in_no_manager = False
 
     def stdout(self, line: bytes) -> None:
-        if line.startswith(_REMOVAL_ADVICE):
+        if line.startswith(_REMOVAL_ADVICE) or line.rstrip().endswith(ENGINE_GONE.encode()):
             return
         if row := _WITH_MESSAGE.fullmatch(line):
             self._row(row)

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final, cast
 
 from cloudlet.pulumi_run.events import (
+    ENGINE_GONE,
     Diagnostic,
     EngineStep,
     Event,
@@ -29,7 +30,7 @@ _SEVERITY: Final = re.compile(r"(warning|error): ")
 _GENERIC_FAILURES: Final = (
     "preview failed",
     "update failed",
-    "Resource monitor has terminated, shutting down",
+    ENGINE_GONE,
     "an unhandled error occurred: program exited with non-zero exit code: 1",
 )
 # The engine prints this for `ignore_changes` of a service whose mode changes.

@@ -236,3 +236,20 @@ def test_the_followers_log_has_messages_and_failures_but_no_other_step(monkeypat
     )
     done = run(f"cat <<'END'\n{steps}{failed}{TALK}END", at_once=True)
     assert done.stdout.splitlines() == ["Begun", failed[:-1], *TALK.splitlines()[:2]]
+
+
+def test_a_failed_run_does_not_add_that_its_program_has_lost_the_engine(capfd):
+    errors = ["shop_web crashes", "Resource monitor has terminated, shutting down"]
+    lines = [
+        *(f"    pulumi:pulumi:Stack cloudlet-dev running error: {it}" for it in errors),
+        *("Diagnostics:", "  pulumi:pulumi:Stack (cloudlet-dev):"),
+        *(f"    error: {it}" for it in errors),
+    ]
+    printer, board = OutputFilter("up"), Board("up")
+    for line in lines:
+        printer.stdout(f"{line}\n".encode())
+    printer.close()
+    for text in errors:
+        board.take(Diagnostic(severity="error", text=text), 0)
+    printed = capfd.readouterr().out
+    assert ([printed.count(it) for it in errors], board.errors) == ([1, 0], errors[:1])
