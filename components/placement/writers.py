@@ -1,4 +1,4 @@
-"""Finds the tasks that would write to the same local files. Does no I/O.
+"""Finds the tasks that would write to the same files. Does no I/O.
 
 Replicas often share uploads or code, so only a database counts. This module knows one by what the
 compose file says; ``storage/volumes/shared_databases.py`` looks for its files on the phones.
@@ -15,6 +15,7 @@ from components.compose import Service, StackSpec, storage
 from components.compose.folders import folder_kinds
 from components.compose.identifiers import ONE_WRITER_LABEL
 from components.compose.image_references import untagged
+from components.compose.keys.labels import is_on
 from components.compose.model import Mount
 from components.compose.secret_places import masked
 
@@ -56,6 +57,7 @@ def refusals(spec: StackSpec, others: Iterable[StackSpec] = ()) -> list[str]:
         for folder in _of_replicas(spec)
         if _keeps_database(folder.service)
     ]
+    lines += _on_network_storage(spec)
     stacks = {other.name: other for other in (*others, spec)}.values()
     return [*masked([*dict.fromkeys(lines), *_second_servers(spec, stacks)], stacks)]
 
@@ -96,8 +98,28 @@ def _of_replicas(spec: StackSpec) -> Iterator[SharedFolder]:
                     yield SharedFolder(service=service, source=mount.source, subpath=_inner(mount))
 
 
+def _on_network_storage(spec: StackSpec) -> Iterator[str]:
+    """All phones share such a volume, so even tasks on different phones write the same files."""
+    for key, service in spec.services.items():
+        is_everywhere = service.mode == "global" and not service.placement.constraints
+        has_several = service.started_replicas > 1 or (is_everywhere and service.started_replicas)
+        if not (has_several and is_on(service.labels, ONE_WRITER_LABEL, default=True)):
+            continue
+        for mount, _ in _database_mounts(service):
+            is_remote = storage.is_remote(mount.volume_driver, mount.volume_driver_options)
+            if is_remote and "{{" not in mount.source:
+                yield (
+                    f"stacks.{spec.name}: services.{key}.deploy: several tasks would run the "
+                    f"database in {mount.source}, which destroys it. Run one replica; or, if the "
+                    f'service is made for this, write {ONE_WRITER_LABEL}: "false" under '
+                    "deploy.labels"
+                )
+
+
 def _of_twins(spec: StackSpec, stacks: Iterable[StackSpec]) -> Iterator[SharedFolder]:
-    services = {f"{spec.name}_{key}": one for spec in stacks for key, one in spec.services.items()}
+    services = {
+        f"{stack.name}_{key}": one for stack in stacks for key, one in stack.services.items()
+    }
     for key, service in spec.services.items():
         for name, other in services.items():
             if name != f"{spec.name}_{key}" and _program(other) == _program(service):
@@ -154,14 +176,21 @@ def _databases(service: Service) -> set[tuple[str, PurePosixPath]]:
     other services."""
     if not (service.started_replicas and wants_one_writer(service)):
         return set()
-    places: set[tuple[str, PurePosixPath]] = set()
+    return {
+        (mount.source, path)
+        for mount, path in _database_mounts(service)
+        if mount.source in service.pinned_volumes
+    }
+
+
+def _database_mounts(service: Service) -> Iterator[tuple[Mount, PurePosixPath]]:
+    """Yields each written mount that may have a database server's data, with the path in it."""
     for folder in map(_normalized, _data_folders(service)):
         above = (one for one in service.mounts if folder.is_relative_to(_normalized(one.target)))
         mount = max(above, key=lambda one: _normalized(one.target), default=None)
-        if mount and mount.source in service.pinned_volumes and not mount.read_only:
+        if mount and not mount.read_only:
             inner = folder.relative_to(_normalized(mount.target))
-            places.add((mount.source, _normalized(mount.volume_subpath) / inner))
-    return places
+            yield mount, _normalized(mount.volume_subpath) / inner
 
 
 def _data_folders(service: Service) -> list[str]:

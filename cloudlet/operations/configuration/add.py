@@ -19,6 +19,7 @@ from components.config.fields import compose_files
 from components.config.paths import portable
 from components.images import lab_images
 from components.images.builds import builder
+from components.placement import writers
 from components.project import template_origin
 from components.project.hints import hint, option_hint
 from components.services import stack_order
@@ -191,6 +192,10 @@ def check(
     mine = (f"stacks.{name}:", f"stacks.{name}.")
     lines += [
         f"warning: {warning}" for warning in warnings if warning.startswith((*spec_warnings, *mine))
+    ]
+    lines += [
+        f"warning: {line}. Until then, `up` holds {name} back"
+        for line in writers.refusals(specs[name], specs.values())
     ]
     lines += secret_places.masked(proxied_ports.lines(spec, loaded.routes), [spec])
     lines += map(one_line, libraries.how_to_fill(spec))

@@ -265,3 +265,20 @@ def test_an_upgrade_adds_the_guard_and_its_plan_names_the_restart():
     assert spec_digest(old, []) != spec_digest(new, [])
     (words,) = plan_words.service_changes(spec_parts(old, [], []), spec_parts(new, [], []))
     assert words.startswith("restarts once")
+
+
+@pytest.mark.parametrize(
+    ("target", "deploy", "is_refused"),
+    [
+        ("/var/lib/mysql", "replicas: 2", True),
+        ("/var/lib/mysql", "replicas: 2, placement: {max_replicas_per_node: 1}", True),
+        ("/var/lib/postgresql/data", "mode: global", True),
+        ("/var/lib/mysql", "replicas: 1", False),
+        ("/var/lib/mysql:ro", "replicas: 2", False),
+        ("/var/lib/mysql", "replicas: 2, labels: {cloudlet.one-writer: 'false'}", False),
+        ("/uploads", "replicas: 2", False),
+    ],
+)
+def test_several_servers_do_not_share_a_database_on_network_storage(target, deploy, is_refused):
+    lines = refusals(stack(db=f"volumes: ['nas:{target}'], deploy: {{{deploy}}}"))
+    assert ["would run the database in s_nas" in line for line in lines] == [True] * is_refused

@@ -9,6 +9,7 @@ from cloudlet.operations.configuration.add import add
 from cloudlet.operations.configuration.remove import remove
 from cloudlet.operations.errors import OperationError
 from components.compose import ComposeError
+from components.images.builds import builder
 from tests.support.catalogue_samples import FileLab, encrypted
 
 SHOP = """
@@ -240,3 +241,16 @@ def test_a_stack_that_does_not_see_a_secret_of_the_lab_names_lab_secrets(lab):
     lab.set_all({'cloudlet:stacks["shop"].labSecrets': "false"})
     with pytest.raises(ComposeError, match=r"SET=shop\.DB.*under stacks\.shop\.labSecrets"):
         lab.stacks()
+
+
+@pytest.mark.parametrize(("replicas", "warnings"), [(1, 0), (2, 1)])
+def test_replicas_on_one_database_are_named_before_up_holds_them_back(lab, replicas, warnings):
+    web = f"image: 'postgres:17', volumes: ['db:/var/lib/postgresql/data'], scale: {replicas}"
+    printed = run(lab, web, more="volumes: {db: {}}")
+    assert printed.count("destroys a database") == printed.count("holds my-notes back") == warnings
+
+
+@pytest.mark.parametrize(("web", "warnings"), [("build: .", 1), ("image: web", 0)])
+def test_a_missing_builder_is_named_at_once(lab, monkeypatch, web, warnings):
+    monkeypatch.setattr(builder, "why_missing", lambda: "it has no builder")
+    assert run(lab, web).count("must build my-notes, but it has no builder") == warnings
