@@ -123,6 +123,7 @@ bounded() {
 . include/lib_wifi.sh
 . include/lib_docker.sh
 . include/lib_disk.sh
+. include/lib_memory.sh
 . include/lib_network.sh
 
 # put_file FILE MODE TEXT: writes the file in one step; fails if it has this text already

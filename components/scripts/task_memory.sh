@@ -1,6 +1,6 @@
 # task_memory.sh CONTAINER...: prints `CONTAINER BYTES` for each one that still runs. Needs no root, and changes nothing.
 # The bytes are those of `docker stats`, which answers late on a busy phone, and with nothing on some kernels.
-# The phone's own `MemTotal BYTES` and `MemAvailable BYTES` follow.
+# The phone's own `MemTotal BYTES` and `MemAvailable BYTES` follow, and `ForContainers BYTES`, their common limit.
 # shellcheck shell=sh
 
 GROUPS_FOLDER=/sys/fs/cgroup
@@ -28,6 +28,7 @@ main() {
 		done
 	done
 	awk -F '[: ]+' '/^Mem(Total|Available):/ { printf "%s %.0f\n", $1, $2 * 1024 }' /proc/meminfo
+	printf 'ForContainers %s\n' "$(bytes_for_containers)"
 }
 
 main "$@"

@@ -5,23 +5,20 @@ from collections.abc import Callable, Mapping, Sequence
 from threading import Lock
 
 from components.base.polling import clock
-from components.remote import logins
 from components.remote.engine_api import Engine
 from components.remote.host_cache import required_host
-from components.remote.scripts import run_script
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
 from components.remote.swarm_objects import NodeObject, ServiceSpec, TaskObject
 from components.run import shared
 
+from . import task_memory
 from .readiness.convergence import ALIVE
 from .readiness.task_records import container_id, is_serving
 from .specs import update_order
 from .specs.drift import changed_keys, touches
 from .specs.update_order import PhoneMemory
 
-SCRIPT = "task_memory.sh"
-_TIMEOUT_SECONDS = 15.0
 # After this time, a phone's free memory shows a task that has started there.
 _CLAIM_SECONDS = 60.0
 
@@ -54,7 +51,7 @@ def with_order(
     *,
     restarts: bool,
 ) -> ServiceSpec:
-    """Returns the spec to send for a service that :func:`update_order.may_start_first`."""
+    """Returns the spec to send for a service whose new task may start first."""
     changed = changed_keys(spec, running)
     if not (restarts or touches(changed, "TaskTemplate") or touches(changed, "EndpointSpec")):
         return spec
@@ -97,15 +94,11 @@ def _can_reserve(manager: Engine, spec: ServiceSpec, node: NodeObject) -> bool:
 
 def _memory(manager: Engine, node: NodeObject, tasks: Sequence[TaskObject]) -> PhoneMemory:
     containers = [*map(container_id, tasks)]
-    with logins.connect(required_host(manager, node["ID"])) as session:
-        output = run_script(session, SCRIPT, *containers, root=False, seconds=_TIMEOUT_SECONDS)
-    # A login script may print other lines.
-    lines = (line.partition(" ") for line in output.splitlines())
-    sizes = {name: int(size) for name, _, size in lines if size.isdecimal()}
-    if not sizes.keys() >= {"MemTotal", "MemAvailable", *containers}:
+    sizes = task_memory.read(required_host(manager, node["ID"]), containers)
+    if not sizes.keys() >= {"MemTotal", "MemAvailable", "ForContainers", *containers}:
         raise PhoneError(f"{name_of(node)} does not report it")
+    reserve = sizes["MemTotal"] - sizes["ForContainers"]
     return PhoneMemory(
-        total=sizes["MemTotal"],
-        available=sizes["MemAvailable"],
+        spare=sizes["MemAvailable"] - reserve,
         of_tasks=sum(sizes[container] for container in containers),
     )

@@ -2,14 +2,12 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from components.remote import logins
 from components.remote.parallel import query_reachable
-from components.remote.scripts import run_script
 from components.remote.ssh import Host
+from components.services import task_memory
 
 from .running import SwarmSnapshot, Task
 
-SCRIPT = "task_memory.sh"
 # `ps` is useful without the memory column, so it does not wait long for a phone.
 TIMEOUT_SECONDS = 2.0
 
@@ -28,7 +26,5 @@ def collect(
 
 def _read_usage(host: Host, tasks: Sequence[Task]) -> dict[str, int]:
     ids = {task.container: task.id for task in tasks}
-    with logins.connect(host) as session:
-        printed = run_script(session, SCRIPT, *ids, root=False)
-    lines = (line.partition(" ") for line in printed.splitlines())
-    return {ids[container]: int(used) for container, _, used in lines if container in ids}
+    sizes = task_memory.read(host, ids)
+    return {task: sizes[container] for container, task in ids.items() if container in sizes}

@@ -4,9 +4,6 @@
 # Keeps some memory and disk from the services, so that SSH and Docker work when a service takes all the rest.
 set +e
 
-# The containers together get all memory but one part in so many, and but this much at most.
-MEMORY_PARTS=6
-SPARE_MEMORY_MB=384
 OOM_SCORE=-500
 # The reserve on the disk has numbered files, which make_room deletes one by one.
 RESERVE_FILES=16
@@ -30,14 +27,6 @@ find_cgroup() {
 		limit=memory.limit_in_bytes
 		none=-1
 	fi
-}
-
-bytes_for_containers() {
-	awk -v parts="$MEMORY_PARTS" -v most="$((SPARE_MEMORY_MB * 1024))" '/^MemTotal:/ {
-		spare = $2 / parts
-		if (spare > most + 0) spare = most
-		printf "%.0f", ($2 - spare) * 1024
-	}' /proc/meminfo
 }
 
 # Whether the containers are in systemd's system.slice, together with the daemons, instead of $group.

@@ -7,39 +7,8 @@ neither the stored spec nor the digest. In the swarm, a label tells it from the 
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from components.compose import Mount, Service, storage
-from components.compose.folders.data_folders import is_release
 from components.compose.identifiers import STARTS_FIRST_LABEL
 from components.remote.swarm_objects import ResourceAmounts, ServiceSpec, TaskSpec, UpdateSpec
-lazy from components.placement.pipeline import is_single_task
-
-# keep_reserves.sh keeps this much of a phone's memory from the containers.
-_RESERVE_PARTS = 6
-_MAX_RESERVE_BYTES = 384 * 2**20
-
-
-def may_start_first(service: Service) -> bool:
-    """Returns whether a placed service has a hostname and no data, leaves the order open, and can
-    have two tasks on one phone."""
-    if not service.proxied_ports or service.has_written_order or is_single_task(service):
-        return False
-    if service.schedule or service.mode.endswith("-job"):
-        # Runs must not overlap, and Swarm refuses an update policy for its own jobs.
-        return False
-    needs_own_phone = (
-        service.host_ports is not None
-        or storage.has_host_port(service)
-        or service.placement.max_replicas_per_node
-        or service.resources.reserve_generic
-    )
-    return not needs_own_phone and not any(map(_is_data, service.mounts))
-
-
-def _is_data(mount: Mount) -> bool:
-    if mount.type == "bind":
-        # Swarm prefers a phone without the old task, which may lack even a read-only folder.
-        return not mount.read_only or storage.is_local_data(mount)
-    return mount.type == "volume" and not mount.read_only and not is_release(mount.source)
 
 
 def starting_first(spec: ServiceSpec) -> ServiceSpec:
@@ -73,16 +42,11 @@ def restore_written_order(spec: ServiceSpec) -> None:
 
 @dataclass(frozen=True, kw_only=True)
 class PhoneMemory:
-    """A phone's memory in bytes. ``of_tasks`` is what one service's tasks use there."""
+    """A phone's memory in bytes. ``of_tasks`` is what one service's tasks use there, and ``spare``
+    what containers can still take before the kernel kills one of them."""
 
-    total: int
-    available: int
+    spare: int
     of_tasks: int
-
-    @property
-    def spare(self) -> int:
-        """What containers can still take before the kernel kills one of them."""
-        return self.available - min(self.total // _RESERVE_PARTS, _MAX_RESERVE_BYTES)
 
 
 def reservation(task: TaskSpec) -> ResourceAmounts:

@@ -19,11 +19,11 @@ from components.services.readiness.health_checks import seconds_to_install_check
 from components.services.readiness.ports import ServerPorts, server_ports
 from components.services.specs import spec_secrets
 from components.services.specs.spec_changes import KNOWN_SECRETS, Legend
-from components.services.specs.update_order import may_start_first
 from components.state.stacks import ServiceRecord
 from components.storage.folders.last_deployment import IMAGE_VOLUMES
 
 from .rollout_props import HANDOVER, LATE_TEXTS, TRIAL
+from .start_first import may_start_first
 
 # The inputs that reveal the numbers of a compose key, which may come from a secret.
 _DERIVED_INPUTS = {

@@ -6,10 +6,11 @@ import pytest
 
 from components.compose.identifiers import PHONE_LABEL
 from components.remote.ssh import PhoneError
-from components.services import overlap, rollback
+from components.services import overlap, rollback, task_memory
 from components.services.specs.drift import changed_keys
 from components.services.specs.fingerprints import spec_digest, spec_parts
-from components.services.specs.update_order import may_start_first, starting_first
+from components.services.specs.update_order import starting_first
+from components.stacks.rollouts.start_first import may_start_first
 from tests.support.fake_manager import Manager
 from tests.unit.names.test_lab_names import preview, read  # noqa: F401  (a fixture)
 
@@ -84,12 +85,17 @@ def order(monkeypatch):
         def run_script(_session, _script, container, **_options):
             if available is None:
                 raise PhoneError("phone-1: no answer")
-            sizes = {container: 300, "MemTotal": 1200, "MemAvailable": available}
+            sizes = {
+                container: 300,
+                "MemTotal": 1200,
+                "ForContainers": 1000,
+                "MemAvailable": available,
+            }
             return "Welcome\n" + "".join(f"{name} {size * MB}\n" for name, size in sizes.items())
 
-        monkeypatch.setattr(overlap, "run_script", run_script)
+        monkeypatch.setattr(task_memory, "run_script", run_script)
         monkeypatch.setattr(overlap, "required_host", lambda *_: None)
-        monkeypatch.setattr(overlap.logins, "connect", nullcontext)
+        monkeypatch.setattr(task_memory.logins, "connect", nullcontext)
         new, said = new or spec(), []
         task = {"NodeID": "n", "Spec": new["TaskTemplate"], "DesiredState": "running"}
         description = {"Resources": {"MemoryBytes": 1200 * MB}}

@@ -8,6 +8,7 @@ import pytest
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import memory, ps
 from components.remote.ssh import UnreachableError
+from components.services import task_memory
 from tests.support.fake_phone import SHELLS, FakePhone
 from tests.support.operations_samples import lab
 from tests.support.swarm_answers import service, swarm, task
@@ -38,10 +39,11 @@ def test_a_phone_counts_the_memory_without_cached_files(tmp_path, shell, group, 
     phone.write(f"sys/fs/cgroup/{group}/{usage}", "5000001000\n")
     phone.write(f"sys/fs/cgroup/{group}/memory.stat", f"{statistics}\n")
     phone.write("proc/meminfo", "MemTotal:  8000000 kB\nMemFree: 1 kB\nMemAvailable:  4 kB\n")
-    assert phone.succeeds(memory.SCRIPT, "ended", "abc").splitlines() == [
+    assert phone.succeeds(task_memory.SCRIPT, "ended", "abc").splitlines() == [
         "abc 5000000000",
         "MemTotal 8192000000",
         "MemAvailable 4096",
+        f"ForContainers {8192000000 - 384 * MB}",
     ]
 
 
@@ -78,8 +80,8 @@ def test_a_silent_phone_costs_only_its_own_figures(hangs, monkeypatch, tmp_path)
             released.wait()
         raise UnreachableError("phone-2 does not answer")
 
-    monkeypatch.setattr(memory.logins, "connect", connect)
-    monkeypatch.setattr(memory, "run_script", lambda *_, **__: "shop_web-1 5\n")
+    monkeypatch.setattr(task_memory.logins, "connect", connect)
+    monkeypatch.setattr(task_memory, "run_script", lambda *_, **__: "shop_web-1 5\n")
     hosts = lab(tmp_path, {"phone-1": "manager", "phone-2": "worker"}).hosts
     running = swarm([WEB], [task(WEB, 1), task(WEB, 2)])
     assert memory.collect(hosts, running, running.tasks) == {FIRST: 5}
