@@ -36,6 +36,17 @@ def not_empty(what: str, **example: str) -> Callable[[click.Context, click.Param
     return check
 
 
+def refuse_empty(*names: str) -> None:
+    """Raises OperationError if the user has given one of these parameters without a value. An unset
+    shell variable must not choose the default, such as the newest backup or all volumes."""
+    context = click.get_current_context()
+    for name in names:
+        is_given = context.get_parameter_source(name) is ParameterSource.COMMANDLINE
+        if is_given and not context.params[name].replace(",", " ").strip():
+            shown = "FILE" if name == "file" else f"--{name}"
+            raise OperationError(f"{shown} is empty; give it a value, or leave it out")
+
+
 def phone_option(text: str) -> Any:
     """Declares the option --phone, with this help text."""
     return click.option("--phone", default="", shell_complete=completers.phones, help=text)

@@ -1,12 +1,10 @@
 import re
-from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 
 import click
-from click.core import ParameterSource
 
 from cloudlet import lifecycle, project
 from cloudlet.cli import app_argument, options, prepare
@@ -87,9 +85,9 @@ def run(  # noqa: PLR0913  one for each option
     kept in the same way. A name such as notes_dir-data.files-20261201-080000 restores the files
     that `up` replaced in a folder's volume.
     """
-    _refuse_empty({"at": at, "volumes": volumes, "phone": phone})
+    options.refuse_empty("at", "volumes", "phone")
     if app or volumes:
-        _refuse_empty({"file": file})
+        options.refuse_empty("file")
     named = click.get_current_context().default_map or {}
     if named.get("file", file) != file or named.get("app", app) != app:
         raise OperationError("write FILE and APP once, either as arguments or as options")
@@ -120,16 +118,6 @@ def run(  # noqa: PLR0913  one for each option
         _from_file(Path(file), stack, volumes, images=images, yes=yes)
     else:
         _from_scheduled_backups(request)
-
-
-def _refuse_empty(values: Mapping[str, str]) -> None:
-    """An unset shell variable must not mean the newest backup, or all volumes."""
-    context = click.get_current_context()
-    for name, value in values.items():
-        is_given = context.get_parameter_source(name) is ParameterSource.COMMANDLINE
-        if is_given and not app_argument.names([value]):
-            shown = "FILE" if name == "file" else f"--{name}"
-            raise OperationError(f"{shown} is empty; give it a value, or leave it out")
 
 
 def _names_stack(word: str) -> bool:

@@ -1,7 +1,6 @@
 from functools import partial
 
 import click
-from click.core import ParameterSource
 
 from cloudlet import lifecycle
 from cloudlet.cli import completers, options, prepare, questions
@@ -49,7 +48,12 @@ def run(  # noqa: PLR0913  one for each option
     from cloudlet.operations.updates import undo as undoing
     from cloudlet.operations.updates.keep import keep as keep_installed
 
-    _refuse_stray_options(undo=undo, keep_data=keep_data, service=service)
+    options.refuse_empty("service")
+    if (keep_data or service) and not undo:
+        option = (
+            option_hint("keep_data") if keep_data else option_hint("service", service, "update")
+        )
+        raise OperationError(f"{option} needs {option_hint('undo')}")
     if unattended:
         from cloudlet.cli import unattended as unattended_run
 
@@ -59,9 +63,7 @@ def run(  # noqa: PLR0913  one for each option
         raise OperationError(f"write either {option_hint('undo')} or {option_hint('keep')}")
     if not app:
         if undo or keep:
-            example = hint("update", app="wiki", undo=True)
-            if keep:
-                example = hint("update", app="wiki", keep=True)
+            example = f"{hint('update', app='wiki')} {option_hint('undo' if undo else 'keep')}"
             raise OperationError(f"name a stack, as in `{example}`")
         return listing.show(prepare.lab(stack), echo)
     lab = prepare.lab(stack)
@@ -92,14 +94,3 @@ def run(  # noqa: PLR0913  one for each option
         finally:
             amending.correct_held_back(lab)
     return 0
-
-
-def _refuse_stray_options(*, undo: bool, keep_data: bool, service: str) -> None:
-    source = click.get_current_context().get_parameter_source("service")
-    if source is ParameterSource.COMMANDLINE and not service.strip():
-        raise OperationError("--service is empty; give it a value, or leave it out")
-    if (keep_data or service) and not undo:
-        option = (
-            option_hint("keep_data") if keep_data else option_hint("service", service, "update")
-        )
-        raise OperationError(f"{option} needs {option_hint('undo')}")

@@ -110,3 +110,17 @@ def test_restore_refuses_a_file_that_is_named_twice(restored):
     assert cli.main(["restore", "--file", "x.age", "y.age"]) != 0
     assert cli.main(["restore", "--file", "x.age", "--file", "y.age"]) != 0
     assert restored == []
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        (["wiki", "--undo", "--service", ""], "--service is empty"),
+        (["wiki", "--keep-data"], "KEEP_DATA=1 needs UNDO=1"),
+        (["--undo"], "as in `make update APP=wiki UNDO=1`"),
+        (["--keep"], "as in `make update APP=wiki KEEP=1`"),
+    ],
+)
+def test_update_refuses_an_option_that_lacks_what_it_needs(capsys, words, message):
+    assert cli.main(["update", *words]) != 0
+    assert message in capsys.readouterr().err
