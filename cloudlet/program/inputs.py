@@ -18,7 +18,7 @@ from components.config import plain_secrets
 from components.config.paths import portable
 from components.images import lab_images, pinned_builds, registry_login
 from components.images.builds import builder_check
-from components.images.builds.build_context import Context
+from components.images.builds.build_context import Contexts
 from components.images.lab_images import registry_place
 from components.images.registry_place import RegistryPlace
 from components.images.versions import lock_file
@@ -46,7 +46,6 @@ from components.storage.folders.image_mounts import ImageMounts
 from components.storage.swarm_storage import StorageArgs
 
 from . import applications, host_names, key_in_git, other_stacks, public_passwords, stack_variables
-from .other_stacks import Contexts
 from .stack_files import LabStacks, hostnames_of, read_stacks, text_of
 
 # Secrets with this prefix are credentials for an S3 bucket that stores volume backups.
@@ -69,7 +68,7 @@ class LabArgs:
     """Has each phone's role, labels and availability."""
     swarm: SwarmSettings
     stacks: Mapping[str, StackSpec]
-    contexts: Mapping[str, Mapping[str, Context]]
+    contexts: Contexts
     storage: StorageArgs
     registry: RegistryPlace | None
     cache_mb: int

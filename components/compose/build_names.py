@@ -8,6 +8,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final, Self
 
+from .image_references import tag_of
+
 HASH_LENGTH: Final = 12
 _SHORT_HASH: Final = 6
 _COMMIT_LENGTH: Final = 8
@@ -56,14 +58,9 @@ def commit_name(commit: str, *, has_edits: bool) -> str:
     return f"commit {commit[:_COMMIT_LENGTH]}{' + edits' * has_edits}"
 
 
-def tag_in(reference: str) -> str:
-    """Returns the tag of an image reference that has one."""
-    return reference.partition("@")[0].rpartition(":")[2]
-
-
 def name_of(reference: str) -> BuildName | None:
     """Returns the name of a built image; None if its tag does not show that cloudlet built it."""
-    tag = tag_in(reference)
+    tag = tag_of(reference)
     return BuildName.of_tag(tag) if _TAG.fullmatch(tag) else None
 
 

@@ -50,6 +50,11 @@ def untagged(image: str) -> str:
     return head if head and "/" not in tag else name
 
 
+def tag_of(image: str) -> str:
+    """Returns an image reference's tag; empty if the reference has only a digest."""
+    return familiar(image).partition("@")[0].removeprefix(untagged(familiar(image)))[1:]
+
+
 def familiar(image: str) -> str:
     """Normalizes an image reference as Docker stores it: no ``docker.io/``, and ``:latest`` as the
     default tag. With any other spelling, the docker provider would report a diff each time."""

@@ -15,7 +15,7 @@ from components.project.hints import hint
 from components.project.program_terms import setting_name
 
 from .builds import build_context
-from .builds.build_context import BuildSource, Context, PrivateFiles
+from .builds.build_context import BuildSource, Context, Contexts, PrivateFiles
 from .registry_place import RegistryPlace, repository
 
 
@@ -105,7 +105,7 @@ def contexts(
     return contexts_by_stack
 
 
-def warnings(contexts_by_stack: Mapping[str, Mapping[str, Context]]) -> Iterator[str]:
+def warnings(contexts_by_stack: Contexts) -> Iterator[str]:
     """Yields a warning for each stack whose builds lack files that Docker would give them, or that
     runs an earlier build."""
     for stack, stack_contexts in contexts_by_stack.items():

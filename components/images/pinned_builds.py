@@ -1,19 +1,16 @@
 """Finds the builds that the lock file replaces with an earlier one."""
 
-from collections.abc import Mapping
 from dataclasses import replace
 
 from components.dynamic import program_state
 from components.project import run_options
 from components.state.stacks import DeployedBuild
 
-from .builds.build_context import Context
+from .builds.build_context import Context, Contexts
 from .versions.lock_file import EarlierBuild, LockFile
 
 
-def apply(
-    contexts_by_stack: Mapping[str, Mapping[str, Context]], lock: LockFile
-) -> dict[str, dict[str, Context]]:
+def apply(contexts_by_stack: Contexts, lock: LockFile) -> dict[str, dict[str, Context]]:
     """Gives each context the build that an undo has pinned in its place. An edit of its files ends
     that, except in the undo's own `up`, which must build nothing."""
     options = run_options.current()

@@ -10,7 +10,7 @@ from cloudlet.operations.configuration import image_tags
 from cloudlet.operations.errors import OperationError
 from components import config
 from components.compose import StackSpec
-from components.compose.image_references import familiar, untagged
+from components.compose.image_references import familiar, tag_of, untagged
 from components.compose.report import one_line
 from components.images import architecture, lab_images
 from components.images.versions import released_together, tag_versions
@@ -78,8 +78,7 @@ class TemplateImages:
         versioned = [
             image
             for image, build in self._builds.items()
-            if not isinstance(build, OperationError)
-            and tag_versions.has_version(tag_versions.tag_of(image))
+            if not isinstance(build, OperationError) and tag_versions.has_version(tag_of(image))
         ]
         choices = image_tags.query_all(image_tags.newer, versioned, self._lab, self._mirror)
         newest = {
@@ -113,9 +112,7 @@ class TemplateImages:
         for image in (image for image in newest if agreed[image] != newest[image]):
             show(one_line(released_together.why_waiting(newest[image], newest.keys() - {image})))
         return {
-            image: tag_versions.tag_of(reference)
-            for image, reference in agreed.items()
-            if reference != image
+            image: tag_of(reference) for image, reference in agreed.items() if reference != image
         }
 
     def _offer(

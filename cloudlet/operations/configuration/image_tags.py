@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from cloudlet.operations.errors import OperationError, RegistryOutageError
-from components.compose.image_references import familiar, registry_of, untagged
+from components.compose.image_references import familiar, registry_of, tag_of, untagged
 from components.config.lab import LabConfig
 from components.images.architecture import is_described, platform_name
 from components.images.media_types import INDEXES
@@ -27,7 +27,6 @@ from components.images.upstream import (
 )
 from components.images.versions import image_facts, version_choice
 from components.images.versions.image_lock import Locked
-from components.images.versions.tag_versions import tag_of
 from components.remote.parallel import REGISTRY_LIMIT, map_all
 
 

@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 from typing import Final
 
+from components.compose.image_references import tag_of
 from components.images.versions.image_lock import Locked, LockError
 from components.images.versions.lock_file import StackLock, read
-from components.images.versions.tag_versions import tag_of
 
 _ANY_CHANGE: Final = "record the deployed versions"
 # `sha256:` and the twelve digits that Docker shows.

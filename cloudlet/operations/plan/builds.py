@@ -6,6 +6,7 @@ from dataclasses import replace
 from cloudlet.pulumi_run.events import section
 from components.compose import build_names
 from components.compose.build_names import BuildName
+from components.compose.image_references import tag_of
 from components.images.builds import file_list
 from components.project.plan_data import PLANNED_TAG
 from components.services.specs.spec_changes import NOT_KNOWN_YET
@@ -58,7 +59,7 @@ def _image(rollout: Props) -> str:
 
 def _files(build: PreviewStep, image: str) -> str:
     """Returns the file list of an image that the build's old state has."""
-    tag = build_names.tag_in(image)
+    tag = tag_of(image)
     # In a comparison with a commit, no build has a tag.
     if tag == (build.outputs.get("tag") or tag):
         return build.outputs.get("files") or build.old.get("files", "")

@@ -11,14 +11,13 @@ from cloudlet.operations.errors import OperationError, RegistryOutageError
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.program.stack_files import nodes_of, unknown_holds
 from components.compose import Placement, StackSpec
-from components.compose.image_references import familiar, untagged
+from components.compose.image_references import familiar, tag_of, untagged
 from components.config.lab import LabConfig
 from components.images import architecture
 from components.images.registry_login import login_for
 from components.images.versions import image_lock, released_together, tag_versions
 from components.images.versions.image_lock import Lock, Locked
 from components.images.versions.lock_file import StackLock
-from components.images.versions.tag_versions import tag_of
 from components.placement.constraints import Node
 from components.remote.parallel import REGISTRY_LIMIT, map_all
 from components.storage.downgrades.image_history import contrast

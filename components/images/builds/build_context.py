@@ -84,6 +84,10 @@ class Context:
     """Names a path of which the git clone lacks the content, with the remedy."""
 
 
+# By stack and service.
+type Contexts = Mapping[str, Mapping[str, Context]]
+
+
 def find(build: Build, beside: Path, private: PrivateFiles | None = None) -> Context:
     """Finds the context of ``build``, relative to the folder ``beside``. Raises ContextError."""
     folder = beside / Path(build.context).expanduser()

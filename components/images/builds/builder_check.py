@@ -1,6 +1,6 @@
 """Finds out that this computer has no image builder, before a run changes anything."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from itertools import product
 
 import pulumi
@@ -14,14 +14,12 @@ from components.state.records import Saved
 from components.state.stacks import DeployedBuild
 
 from . import builder
-from .build_context import Context
-
-type Contexts = Mapping[str, Mapping[str, Context]]
+from .build_context import Contexts
 
 
 def check(contexts: Contexts) -> None:
     """Raises ComposeError if this run must build an image, but cannot. A preview builds nothing, so
-    it only warns. ``contexts`` is keyed by stack and service."""
+    it only warns."""
     # Without the state, nothing tells which builds are deployed.
     if not contexts or not _is_real() or (saved := program_state.if_readable()) is None:
         return

@@ -5,7 +5,7 @@ It builds only if the build context, the build settings or the phones' platforms
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
-from typing import Any, NotRequired, cast
+from typing import Any, cast
 
 import pulumi
 from pulumi.dynamic import (
@@ -20,6 +20,7 @@ from pulumi.output import Unknown
 
 from components.compose import Build
 from components.compose.build_names import commit_name
+from components.compose.image_references import tag_of
 from components.dynamic import (
     Provider,
     changed_keys,
@@ -32,18 +33,17 @@ from components.dynamic import (
 )
 from components.dynamic.props import PREVIEW
 from components.images.registry import Registry
-from components.images.versions.tag_versions import tag_of
 from components.project import run_options
 from components.project.plan_data import PLANNED_TAG
 from components.pulumi_compat import recorded_inputs
 from components.remote.ssh import PhoneError
 from components.state.stacks import DeployedService
 
-from . import file_list, promoting
+from . import build_changes, file_list, promoting
+from .build_changes import BuildOutputs, Obtain, Pin, is_opened, last_files
 from .build_context import Context
 from .pushing import (
     BuildProps,
-    StoredProps,
     build_and_push,
     delete_builds,
     existing_build,
@@ -52,17 +52,6 @@ from .pushing import (
     pinned_build,
     rebuilt_at,
 )
-
-# A service that rolls back needs an earlier build, and a phone may have to pull it again.
-_KEPT_BUILDS = 2
-
-
-class _Outputs(StoredProps):
-    reference: str  # with the digest of what was pushed
-    tag: str
-    earlier: list[str]  # the tags of earlier builds
-    earlier_files: NotRequired[dict[str, str]]  # their ``files``, by tag
-    unpinned: NotRequired[dict[str, str]]  # the pin that an edit has ended; see ``EarlierBuild``
 
 
 class BuiltImageProvider(Provider):
@@ -83,19 +72,17 @@ class BuiltImageProvider(Provider):
             inputs[PLANNED_TAG] = new_name(promoting.as_source(known)).tag
         return CheckResult(inputs, [])
 
-    def diff(self, _id: str, _olds: _Outputs, _news: BuildProps) -> DiffResult:
+    def diff(self, _id: str, _olds: BuildOutputs, _news: BuildProps) -> DiffResult:
         if _olds.get("pinned") or _news.get("pinned"):
             changed = changed_keys(_olds, _news, ("pinned", "repository", "storage", "place"))
             return DiffResult(changes=any(not isinstance(_news.get(k), Unknown) for k in changed))
         changed = changed_keys(_olds, _news, self.updates)
         if "former" not in _olds and _olds["digest"] in _news.get("former", ()):
             changed = [key for key in changed if key != "digest"]
-        # The digest does not show a chmod that undoes a strict umask.
-        is_opened = _news.get("unreadable", 0) < _olds.get("unreadable", 0)
-        changes = is_opened or rebuilt_at(_olds) != rebuilt_at(_news)
+        changes = is_opened(_olds, _news) or rebuilt_at(_olds) != rebuilt_at(_news)
         # A value that is unknown in a preview has usually not changed.
         if changes := changes or any(not isinstance(_news[key], Unknown) for key in changed):
-            _print_plan(_news, _last_files(_olds))
+            _print_plan(_news, last_files(_olds, recorded_inputs()))
         return DiffResult(changes=changes)
 
     def create(self, props: BuildProps) -> CreateResult:
@@ -105,38 +92,15 @@ class BuiltImageProvider(Provider):
             props["repository"], existing_build(props, []) or _obtain(props, [], is_release=False)
         )
 
-    def update(self, _id: str, _olds: _Outputs, _news: BuildProps) -> UpdateResult:
-        before = _tags_to_keep(_olds)
-        files = {**_olds.get("earlier_files", {}), _olds["tag"]: _last_files(_olds)}
-        earlier_files = {tag: files[tag] for tag in before if files.get(tag)}
-        if pinned := _news.get("pinned"):
-            lists = {"files": files.get(tag_of(pinned), ""), "earlier_files": earlier_files}
-            # The files may have an edit, which is neither built nor tested yet.
-            return UpdateResult(pinned_build(_news, before) | lists | {"digest": _olds["digest"]})
-        # `update` has pushed its build already, and a rollback or a revert needs the very image
-        # that ran.
-        is_opened = _news.get("unreadable", 0) < _olds.get("unreadable", 0)
-        # A former digest does not show an edit of `pull` or `no_cache`.
-        is_edit = rebuilt_at(_olds) == rebuilt_at(_news)
-        wanted: BuildProps = {**_news, "former": []} if is_edit else _news
-        is_promoted = is_edit and "source" in _news
-        existing = not (is_opened or is_promoted) and existing_build(wanted, before)
-        if not existing and rebuilt_at(_news) < rebuilt_at(_olds):
-            echo(
-                f"warning: {_news['stack']}: {_news['service']}: the registry has no build of "
-                "these files from before the update, so the new one may keep the newer base image"
-            )
-        # A refresh may have overwritten the digest in the outputs. A pin's inputs are not built.
-        pin = _olds.get("pinned", "")
-        last = _olds["digest"] if pin else recorded_inputs().get("digest", _olds["digest"])
-        is_release = last not in (_news["digest"], *_news.get("former", ()))
-        outputs = existing or _obtain(_news, before, is_release=is_release)
-        unpinned = (
-            {"image": pin, "digest": last} if pin and is_release else _olds.get("unpinned", {})
-        )
-        return UpdateResult({**outputs, "earlier_files": earlier_files, "unpinned": unpinned})
+    def update(self, _id: str, _olds: BuildOutputs, _news: BuildProps) -> UpdateResult:
+        match build_changes.decide(_olds, _news, recorded_inputs(), _deployed_tags(_olds)):
+            case Pin() as action:
+                outputs = pinned_build(_news, action.earlier)
+            case Obtain() as action:
+                outputs = _reuse_or_obtain(_news, action)
+        return UpdateResult({**outputs, **action.records})
 
-    def read(self, id_: str, props: _Outputs) -> ReadResult:
+    def read(self, id_: str, props: BuildOutputs) -> ReadResult:
         wanted = props["reference"].rpartition("@")[2]
         exists = True
         with reporting_phone_errors(), open_registry(props) as (_, api):
@@ -145,9 +109,20 @@ class BuiltImageProvider(Provider):
             id_, dict(props) if exists else {**props, "digest": "missing in the registry"}
         )
 
-    def delete(self, _id: str, _props: _Outputs) -> None:
+    def delete(self, _id: str, _props: BuildOutputs) -> None:
         with reporting_phone_errors():
             delete_builds(_props)
+
+
+def _reuse_or_obtain(props: BuildProps, action: Obtain) -> dict[str, Any]:
+    if action.reusable and (existing := existing_build(action.reusable, action.earlier)):
+        return existing
+    if action.wants_older_base:
+        echo(
+            f"warning: {props['stack']}: {props['service']}: the registry has no build of "
+            "these files from before the update, so the new one may keep the newer base image"
+        )
+    return _obtain(props, action.earlier, is_release=action.is_release)
 
 
 def _obtain(props: BuildProps, earlier: list[str], *, is_release: bool) -> dict[str, Any]:
@@ -164,15 +139,10 @@ def _obtain(props: BuildProps, earlier: list[str], *, is_release: bool) -> dict[
     return build_and_push(props, earlier)
 
 
-def _tags_to_keep(olds: _Outputs) -> list[str]:
-    """Returns the tags of the last builds that have run. One that has failed does not count, or a
-    few tries of a fix would delete the build that an undo needs."""
+def _deployed_tags(olds: BuildOutputs) -> set[str]:
     users = olds.get("users", ())
     services = DeployedService.all(targeting.state())
-    deployed = {tag_of(one.image) for one in services if one.name in users and one.image}
-    last = [] if deployed - {olds["tag"]} else [olds["tag"]]
-    kept = [*dict.fromkeys([*last, *olds["earlier"]])][:_KEPT_BUILDS]
-    return [*kept, *sorted(deployed - {*kept})]
+    return {tag_of(one.image) for one in services if one.name in users and one.image}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -274,18 +244,13 @@ def rebuild(
     return "" if old == new else reference
 
 
-def _last_files(olds: _Outputs) -> str:
-    # Pulumi saves the outputs only with a change, so an earlier release's build has only inputs.
-    return olds.get("files") or recorded_inputs().get("files", "")
-
-
 def _with_platforms(news: BuildProps, olds: Mapping[str, Any]) -> BuildProps | None:
     """Returns the inputs with the last platforms, if a preview does not know the new ones."""
     known = (side["platforms"] for side in (news, olds) if isinstance(side.get("platforms"), list))
     return {**news, "platforms": platforms} if (platforms := next(known, None)) else None
 
 
-def _print_plan(news: Mapping[str, Any], last_files: str = "") -> None:
+def _print_plan(news: Mapping[str, Any], files_before: str = "") -> None:
     if news[PREVIEW] is False:
         return
     platforms = news["platforms"]
@@ -301,6 +266,6 @@ def _print_plan(news: Mapping[str, Any], last_files: str = "") -> None:
         name = new_name(cast("BuildProps", {**news, "platforms": []}))
         if name.commit and not source:
             line += f", from {commit_name(name.commit, has_edits=name.has_edits)}"
-        if changed := file_list.changes(last_files, news.get("files", "")):
+        if changed := file_list.changes(files_before, news.get("files", "")):
             line += f"; changed since its last build: {changed}"
     echo_once(line)

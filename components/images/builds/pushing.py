@@ -11,6 +11,7 @@ from typing import Any, NotRequired, TypedDict
 
 from components.base.errors import CloudletError
 from components.compose.build_names import HASH_LENGTH, BuildName, tag_with
+from components.compose.image_references import tag_of
 from components.dynamic import (
     echo,
     show,
@@ -20,7 +21,6 @@ from components.images.registry import collect_garbage, place_of
 from components.images.registry_api import RegistryApi
 from components.images.registry_container import CONTAINER
 from components.images.registry_place import PlaceProps, unreachable_hint
-from components.images.versions.tag_versions import tag_of
 from components.project.hints import hint
 from components.project.program_terms import setting_name
 from components.remote.ssh import Host, PhoneError, Session, UnreachableError, connect

@@ -10,9 +10,9 @@ from datetime import UTC, datetime
 from enum import Enum, auto
 from typing import Any
 
-from components.compose.image_references import familiar, registry_of, untagged
+from components.compose.image_references import familiar, registry_of, tag_of, untagged
 
-from .tag_versions import is_lower, parse, tag_of
+from .tag_versions import is_lower, parse
 
 # Reproducible builds have a fixed date, such as 1970 or 1980.
 _FIRST_YEAR = 2013

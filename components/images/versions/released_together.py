@@ -7,10 +7,10 @@ from collections.abc import Collection, Mapping
 from typing import Protocol
 
 from components.compose import StackSpec
-from components.compose.image_references import familiar, untagged
+from components.compose.image_references import familiar, tag_of, untagged
 
 from .release_order import EXACT_NUMBERS
-from .tag_versions import parse, tag_of
+from .tag_versions import parse
 
 
 class ReleaseSource(Protocol):

@@ -7,9 +7,9 @@ import re
 from collections.abc import Sequence
 from itertools import groupby
 
-from components.compose.image_references import untagged
+from components.compose.image_references import tag_of, untagged
 
-from .tag_versions import Version, parse, tag_of
+from .tag_versions import Version, parse
 
 # A new minor version of these programs changes their data format or drops options.
 _MINOR_IS_SERIES = re.compile(

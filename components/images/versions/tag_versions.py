@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cache
 
-from components.compose.image_references import familiar, untagged
+from components.compose.image_references import familiar, tag_of, untagged
 
 _DAY = r"(20[0-9]{2}|2[0-9](?=[0-9]{4}$))(-?)(0[1-9]|1[0-2])\3([0-3][0-9])"
 _TIME = r"[T._-]?([0-9][0-9-]{0,7}(?<!-))Z?"
@@ -115,11 +115,6 @@ def parse(tag: str) -> Version | None:
         system=_numbers(" ".join(map("".join, _SYSTEM.findall(rest)))),
         is_date=bool(commits) and len(numbers) == 3 and 2000 <= numbers[0] < 2100,
     )
-
-
-def tag_of(image: str) -> str:
-    """Returns an image reference's tag; empty if the reference has only a digest."""
-    return familiar(image).partition("@")[0].removeprefix(untagged(familiar(image)))[1:]
 
 
 def has_version(tag: str) -> bool:

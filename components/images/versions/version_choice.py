@@ -12,10 +12,10 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Protocol
 
-from components.compose.image_references import familiar, untagged
+from components.compose.image_references import familiar, tag_of, untagged
 
 from . import series
-from .tag_versions import Version, last_patch, parse, tag_of
+from .tag_versions import Version, last_patch, parse
 
 # Each date lookup counts as a pull at Docker Hub. The limit applies separately to the next series.
 MAX_DATE_LOOKUPS = 3

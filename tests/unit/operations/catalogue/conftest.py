@@ -1,8 +1,8 @@
 import pytest
 
 from cloudlet.operations.configuration import image_tags
+from components.compose.image_references import tag_of
 from components.images.versions.image_lock import Locked
-from components.images.versions.tag_versions import tag_of
 from components.images.versions.version_choice import VersionChoice
 
 
