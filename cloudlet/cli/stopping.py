@@ -3,8 +3,16 @@
 from cloudlet import lifecycle
 from cloudlet.cli import prepare
 from cloudlet.cli.root import echo
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.pulumi_run.process import SIGNALLED
+from components.project.hints import hint
 from components.project.layout import current_layout
+lazy from cloudlet.operations import labs
 lazy from cloudlet.operations.configuration.stopped import set_stopped
+lazy from cloudlet.operations.services import direct_stop
+lazy from cloudlet.operations.updates.running_lab import exclusively
+lazy from components.remote import host_cache
+lazy from components.remote.swarm_api import any_manager
 
 
 def set_and_deploy(stack: str, app: str, *, stopped: bool, yes: bool, verbose: bool) -> int:
@@ -12,4 +20,17 @@ def set_and_deploy(stack: str, app: str, *, stopped: bool, yes: bool, verbose: b
     prepared = prepare.stack(stack)
     set_stopped(prepared, app, current_layout().root, echo, stopped=stopped)
     prepare.deployment(prepared)
-    return lifecycle.deploy(stack, app=app, yes=yes, verbose=verbose)
+    status = lifecycle.deploy(stack, app=app, yes=yes, verbose=verbose)
+    if stopped and 0 < status < SIGNALLED and _stop_directly(prepared, app):
+        echo(f"{app} is stopped all the same. Its other edits wait for `{hint('up')}`")
+        return 0
+    return status
+
+
+def _stop_directly(stack: PulumiStack, app: str) -> bool:
+    lab = labs.open_lab(stack)
+    host_cache.remember_all(lab.hosts)
+    # An edit of the phones' roles may be among those that wait.
+    hosts = {host.name: host for host in (*lab.managers, *lab.hosts.values())}
+    with exclusively(lab, echo), any_manager([*hosts.values()], lab.swarm_id) as manager:
+        return direct_stop.stop(manager, app, echo)

@@ -1,21 +1,21 @@
 """Keeps the new and the invalid stacks out of a run that is limited to other ones."""
 
-from collections.abc import Callable, Collection, Mapping
-from contextlib import suppress
+from collections.abc import Callable, Collection
 
 import pulumi
 
 from components.base.errors import CloudletError
 from components.compose.identifiers import PROXY_STACKS
 from components.compose.model import services_by_name
-from components.images.builds.build_context import Context
+from components.images.builds.build_context import Contexts
 from components.names.hostnames import Specs
 from components.project import run_limit
 from components.project.hints import hint
 from components.services.stack_order import arrange
 from components.stacks.loading import LabStacks
 
-Contexts = Mapping[str, Mapping[str, Context]]
+from .stack_files import valid_stacks
+
 Reader = Callable[[Collection[str]], tuple[LabStacks, Contexts]]
 
 
@@ -28,22 +28,12 @@ def read(names: Collection[str], read_only: Reader) -> tuple[LabStacks, Contexts
     named = [name for name in names if limit.names(name)]
     # A new stack comes last, so that it counts as the invalid one of two that conflict.
     rest = sorted({*names} - {*named}, key=lambda name: (name not in limit.deployed, name))
-    others = _valid(rest, read_only)
+    others = valid_stacks(rest, lambda some: read_only(some)[0])
+    for name in (name for name in rest if name not in others):
+        pulumi.warn(f"stacks.{name} has a mistake, which `{hint('preview')}` shows")
     stacks, contexts = read_only([*named, *(others.keys() & limit.deployed)])
     _refuse_absent_needs(limit, {**others, **stacks.specs})
     return stacks, contexts
-
-
-def _valid(names: Collection[str], read_only: Reader) -> Specs:
-    with suppress(CloudletError):
-        return read_only(names)[0].specs
-    valid: Specs = {}
-    for name in names:
-        try:
-            valid = read_only([*valid, name])[0].specs
-        except CloudletError:
-            pulumi.warn(f"stacks.{name} has a mistake, which `{hint('preview')}` shows")
-    return valid
 
 
 def _refuse_absent_needs(limit: run_limit.Limit, specs: Specs) -> None:

@@ -2,13 +2,15 @@
 
 import os
 import posixpath
-from collections.abc import Container, Iterable, Mapping
+from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
 from cloudlet import shipped_files
 from components import compose, config
+from components.base.errors import CloudletError
 from components.compose import StackSpec
 from components.compose.folders.data_folders import FolderRole
 from components.compose.report import one_line
@@ -41,6 +43,18 @@ def stacks(
     """Loads a lab's Docker stacks with :func:`read_stacks`; returns only specs and warnings."""
     loaded = read_stacks(lab, root, ImageMounts(last=last))
     return loaded.specs, loaded.warnings
+
+
+def valid_stacks(names: Sequence[str], read: Callable[[Collection[str]], LabStacks]) -> Specs:
+    """Returns those of the stacks that ``read`` accepts together. Of two that conflict, the first
+    one counts as valid."""
+    with suppress(CloudletError):
+        return read(names).specs
+    valid: Specs = {}
+    for name in names:
+        with suppress(CloudletError):
+            valid = read([*valid, name]).specs
+    return valid
 
 
 def read_stacks(

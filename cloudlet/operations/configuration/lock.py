@@ -1,7 +1,7 @@
 """The command `lock`, and the reading and writing of the lab's image lock file."""
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -20,6 +20,7 @@ from components.images.versions import image_lock, lock_file, released_together,
 from components.images.versions.image_lock import Lock, Locked, LockError
 from components.images.versions.lock_file import LockFile
 from components.project.hints import hint
+from components.storage.folders.image_mounts import ImageMounts
 
 from .image_tags import LabReleases, query_all, resolve
 
@@ -160,6 +161,23 @@ def _short(locked: Locked) -> str:
 def stacks_of(lab: LabConfig) -> dict[str, compose.StackSpec]:
     """Loads the lab's stacks. Raises ComposeError if a compose file is invalid."""
     return stack_files.stacks(lab, ROOT, last_deployed.read(lab))[0]
+
+
+def stacks_around(lab: LabConfig, stack: str) -> dict[str, compose.StackSpec]:
+    """Like :func:`stacks_of`, for a command that changes only ``stack``. It leaves out the other
+    stacks that have a mistake, as `up APP` does."""
+    try:
+        return stacks_of(lab)
+    except compose.ComposeError:
+        if stack not in lab.stacks:
+            raise
+    mounts = ImageMounts(last=last_deployed.read(lab))
+
+    def read(names: Collection[str]) -> stack_files.LabStacks:
+        return stack_files.read_stacks(lab, ROOT, mounts, only=names)
+
+    others = stack_files.valid_stacks([stack, *sorted(lab.stacks.keys() - {stack})], read)
+    return read([stack, *others]).specs
 
 
 def name_of(stack: PulumiStack, lab: LabConfig) -> str:

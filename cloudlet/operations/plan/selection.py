@@ -73,6 +73,8 @@ def _refuse_new_layout(limit: Limit, steps: Sequence[PreviewStep], items: Sequen
 
 def _is_taken(part: SharedPart, limit: Limit, items: Sequence[Item]) -> bool:
     own, others = part.editors & {*limit.stacks}, part.editors - {*limit.stacks}
+    if own and others and own.isdisjoint(part.dependents):
+        return False
     if own and others:
         reason = f"its edits and those of {', '.join(sorted(others))} both change {part.name}"
         are_stacks = others <= {*limit.deployed}

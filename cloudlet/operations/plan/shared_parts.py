@@ -1,12 +1,13 @@
 """Finds whose edits change the resources that serve all stacks of a lab. Does no I/O."""
 
 from collections.abc import Callable, Collection, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 from cloudlet.pulumi_run.events import section
 from components.compose.identifiers import (
     BACKUP_LABEL,
+    IMAGE_LABEL,
     OWNER_STOPPED_LABEL,
     PROXY_STACKS,
     SCHEDULE_LABEL,
@@ -31,11 +32,12 @@ _UNFINISHED: Final = ("moving", "unsettled", "unprotecting")
 @dataclass(frozen=True)
 class SharedPart:
     """Resources that change together. ``editors`` are the stacks, settings and phones whose edits
-    are in their new inputs."""
+    are in their new inputs, or may be. The ``dependents`` among them need the change."""
 
     name: str
     steps: Sequence[PreviewStep]
     editors: set[str]
+    dependents: set[str] = field(default_factory=set[str])
 
 
 def stack_of(step: PreviewStep) -> str:
@@ -49,30 +51,59 @@ def changing(
     steps: Sequence[PreviewStep], items: Sequence[Item], named: Collection[str]
 ) -> list[SharedPart]:
     """Returns the parts that a preview of all edits changes. ``named`` are the user's stacks."""
+    rollouts = [step for step in steps if step.type == "Rollout" and step.action]
+    names = {*_of_hostnames(steps, items)}
+    # A new image needs nothing of these parts. Neither does a stop or a start need the proxy to
+    # know of it, which only decides how long requests wait.
+    every = _parts(steps, items, named, rollouts, names | {*_of_stops(steps, named)})
+    needed = _parts(steps, items, named, [*filter(_is_more_than_image, rollouts)], names)
+    return [
+        SharedPart(part.name, changed, part.editors - {"", *PROXY_STACKS}, for_needs.editors)
+        for part, for_needs in zip(every, needed, strict=True)
+        if (changed := [step for step in part.steps if step.action])
+    ]
+
+
+def _parts(
+    steps: Sequence[PreviewStep],
+    items: Sequence[Item],
+    named: Collection[str],
+    rollouts: Sequence[PreviewStep],
+    of_hostnames: set[str],
+) -> list[SharedPart]:
+    """Returns all parts, as if only the services of these ``rollouts`` were edited."""
 
     def of(*types: str) -> list[PreviewStep]:
         return [step for step in steps if step.type in types]
 
     def edited(has: Callable[[Props], object]) -> set[str]:
-        rollouts = (step for step in of("Rollout") if step.action)
         return {stack_of(step) for step in rollouts if has(step.old) or has(step.new)}
 
     of_proxy = [step for step in steps if stack_of(step) in PROXY_STACKS]
     on_host = edited(lambda props: "host" in section(props, "legend").get("networks", ()))
-    names = {*_of_hostnames(steps, items, named), *(on_host & _routed_stacks(steps))}
+    names = of_hostnames | (on_host & _routed_stacks(steps))
     scheduled = edited(lambda props: SCHEDULE_LABEL in _labels(props))
-    parts = [
+    return [
         SharedPart(STORAGE, of(*_OF_STORAGE), {*_of_storage(steps, items, named)}),
         SharedPart(HOSTNAMES, [*of("ProxySite", "Acme", "FloatingAddress"), *of_proxy], names),
         SharedPart("the phones' open ports", of("OpenPorts"), on_host | names),
         SharedPart("the scheduler for jobs", of("Scheduler"), scheduled),
         _programs(steps, items, edited(bool) | names),
     ]
-    return [
-        SharedPart(part.name, changed, part.editors - {"", *PROXY_STACKS})
-        for part in parts
-        if (changed := [step for step in part.steps if step.action])
-    ]
+
+
+def _is_more_than_image(rollout: PreviewStep) -> bool:
+    """Returns false if the new spec differs from the old one in its image, and in nothing else."""
+
+    def split(props: Props) -> tuple[object, Props]:
+        spec = section(props, "spec")
+        task, labels = section(spec, "TaskTemplate"), {**_labels(props), IMAGE_LABEL: ""}
+        container = section(task, "ContainerSpec")
+        task = {**task, "ContainerSpec": {**container, "Image": ""}}
+        return container.get("Image"), {**spec, "Labels": labels, "TaskTemplate": task}
+
+    (old_image, old_rest), (new_image, new_rest) = split(rollout.old), split(rollout.new)
+    return old_image == new_image or old_rest != new_rest
 
 
 def _of_storage(
@@ -105,26 +136,30 @@ def _backup_labels_differ(rollout: PreviewStep) -> bool:
     return _labels(rollout.old, BACKUP_LABEL) != _labels(rollout.new, BACKUP_LABEL)
 
 
-def _of_hostnames(
-    steps: Sequence[PreviewStep], items: Sequence[Item], named: Collection[str]
-) -> Iterator[str]:
+def _of_hostnames(steps: Sequence[PreviewStep], items: Sequence[Item]) -> Iterator[str]:
     stacks = [step.name for step in steps if step.type == "Stack"]
-    routed = _routed_stacks(steps)
     for step in (step for step in steps if step.action):
-        sides = (step.old, step.new)
         if step.type == "ProxySite":
-            old, new = (section(side, "routes").items() for side in sides)
+            old, new = (section(side, "routes").items() for side in (step.old, step.new))
             yield from (_target_stack(target, stacks) for _, target in {*old} ^ {*new})
-            # Another stack's `replicas: 0` only decides how long the requests to it wait.
-            yield from {owner(name, stacks) for name in _differing(step, "stopped")} & {*named}
             yield from _settings(items, "names", "floatingAddress")
             if step.old and step.new:
                 yield from _settings(items, "acme")
-        elif step.type == "External" and step.old.get("object") != step.new.get("object"):
-            if step.inputs.get("maker") in PROXY_STACKS:
-                yield stack_of(step)
+        is_of_proxy = step.type == "External" and step.inputs.get("maker") in PROXY_STACKS
+        if is_of_proxy and step.old.get("object") != step.new.get("object"):
+            yield stack_of(step)
+
+
+def _of_stops(steps: Sequence[PreviewStep], named: Collection[str]) -> Iterator[str]:
+    """Yields the stacks whose services behind the proxy stop or start."""
+    stacks = [step.name for step in steps if step.type == "Stack"]
+    routed = _routed_stacks(steps)
+    for step in (step for step in steps if step.action):
+        if step.type == "ProxySite":
+            # Another stack's `replicas: 0` only decides how long the requests to it wait.
+            yield from {owner(name, stacks) for name in _differing(step, "stopped")} & {*named}
         elif step.type == "Rollout" and stack_of(step) in routed:
-            old, new = (OWNER_STOPPED_LABEL in _labels(side) for side in sides)
+            old, new = (OWNER_STOPPED_LABEL in _labels(side) for side in (step.old, step.new))
             if old != new:
                 yield stack_of(step)
 

@@ -194,7 +194,7 @@ def question(app: RunningStack, last: Update, written: Collection[str]) -> str:
     ]
     if last.volumes:
         named = _named_volumes(last)
-        scan = homes.find_homes(app.lab, measured=named).scan
+        scan = homes.find_deployed_homes(app.lab, measured=named).scan
         lines.append(f"All writes since then are set aside, and {app.stack} no longer sees them:")
         if len(named) < len(last.volumes):
             lines.append("- the files of its bind mounts")

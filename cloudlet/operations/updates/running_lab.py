@@ -189,7 +189,7 @@ def locked(
             f"{stack} is a Stack of your program, without a lock file; write the tags into its "
             f"files, and run `{hint('up')}`"
         )
-    specs = lock.stacks_of(lab.configured)
+    specs = lock.stacks_around(lab.configured, stack)
     if stack not in specs:
         known = ", ".join(lab.configured.stacks) or "none"
         raise OperationError(f"{lab.stack.file.name} has no stack {stack!r}; it has {known}")

@@ -76,10 +76,10 @@ def find_homes(lab: DeployedLab, measured: Collection[str] = ()) -> Homes:
     return _find(lab, groups, mounted, measured)
 
 
-def find_deployed_homes(lab: DeployedLab, blank: str = "") -> Homes:
+def find_deployed_homes(lab: DeployedLab, blank: str = "", measured: Collection[str] = ()) -> Homes:
     """Scans the phones for the volumes of the last `up`. Reads no compose file, because the user
     may be editing one. ``blank`` names a new phone without Docker, which counts as empty."""
-    return _find(lab, None, (), (), blank)
+    return _find(lab, None, (), measured, blank)
 
 
 def warnings(lab: DeployedLab, blank: str = "") -> list[str]:

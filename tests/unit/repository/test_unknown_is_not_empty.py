@@ -39,6 +39,7 @@ IN_PYTHON = {
         moved.find password_changes._apply inventory.with_folders""",
     "`status` reports the silent phone itself": "unsaved.collect",
     "`status` reports a configuration that does not load": "after_up._ask_for_copy",
+    "the limited run warns of each stack that is left out": "stack_files.valid_stacks",
     "it asks only the phones that have just answered": "on_phones.list_all",
     "a loop asks again": """
         reboot._knows_all_nodes status.await_new_leader upgrade._members nftables._namespace_of

@@ -3,25 +3,30 @@
 from contextlib import nullcontext
 from copy import deepcopy
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
+from cloudlet.cli import stopping
 from cloudlet.operations.configuration.stopped import set_stopped
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.recorded import RecordedState
-from cloudlet.operations.services import one_off_place, ps, service_lookup
+from cloudlet.operations.services import direct_stop, one_off_place, ps, service_lookup
 from cloudlet.operations.volumes import downtime
 from cloudlet.program import outputs
 from components.compose.identifiers import NOWHERE
+from components.compose.service_defaults import as_stopped
 from components.placement.groups import volume_groups
 from components.services import holds, jobs
 from components.services.holds import Hold
 from components.services.one_off import OneOff
 from components.services.specs.docker_spec import constraints_of
 from components.services.specs.spec_settings import settings
+from tests.support import imitated_lab
 from tests.support.catalogue_samples import FileLab
 from tests.support.fake_manager import Manager
 from tests.support.home_lab import read, spec_of
+from tests.support.imitated_rollouts import LabWithRollouts
 from tests.support.swarm_answers import service, swarm
 
 STOPPED = {"stopped": True}
@@ -98,3 +103,43 @@ def test_stop_names_an_entry_that_has_no_keys(tmp_path, entry):
     lab = FileLab.at(tmp_path, stacks={"wiki": entry})
     with pytest.raises(OperationError, match=r"stacks\.wiki: must be a mapping"):
         set_stopped(lab, "wiki", tmp_path, print, stopped=True)
+
+
+@pytest.mark.parametrize("stays_stopped", [False, True])
+def test_a_stop_without_pulumi_lasts_until_an_up_that_obeys_the_files(
+    tmp_path, monkeypatch, stays_stopped
+):
+    lab = LabWithRollouts(tmp_path, monkeypatch)
+    lab.releases.publish("acme/app")
+    web = {"image": "acme/app:1.0.0", "volumes": ["data:/data"]}
+    lab.stacks = {name: {"services": {"web": web}, "volumes": {"data": {}}} for name in "xy"}
+    assert lab.up() == 0
+    revision = lab.revisions["y_web"]
+    assert direct_stop.stop(lab.machines["a"], "x", print)
+    assert [*lab.tasks] == ["y_web"]
+    if stays_stopped:
+        place = imitated_lab.place
+        monkeypatch.setattr(
+            imitated_lab, "place", lambda it, *more: place(it | {"x": as_stopped(it["x"])}, *more)
+        )
+    assert lab.up() == 0
+    assert ("x_web" not in lab.tasks, lab.revisions["y_web"]) == (stays_stopped, revision)
+    assert not direct_stop.stop(lab.machines["a"], "z", print)
+
+
+@pytest.mark.parametrize(
+    ("stopped", "deployed", "status"), [(True, 1, 0), (True, 130, 130), (False, 1, 1)]
+)
+def test_only_a_stop_goes_on_after_a_refusal_and_not_after_ctrl_c(
+    monkeypatch, stopped, deployed, status
+):
+    directly = Mock(return_value=True)
+    for name, value in {
+        "prepare": Mock(),
+        "set_stopped": Mock(),
+        "_stop_directly": directly,
+    }.items():
+        monkeypatch.setattr(stopping, name, value)
+    monkeypatch.setattr(stopping.lifecycle, "deploy", lambda *_, **__: deployed)
+    assert stopping.set_and_deploy("a", "x", stopped=stopped, yes=False, verbose=False) == status
+    assert directly.called == (status == 0)

@@ -16,10 +16,13 @@ import pytest
 from cloudlet.operations.configuration import image_tags, lock
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
+from components.compose import ComposeError
 from components.config.lab import LabConfig
 from components.images.upstream import endpoints
 from components.images.versions import image_lock, lock_file
 from components.images.versions.image_lock import Locked
+from components.storage.folders.last_deployment import NOTHING
+from tests.support.catalogue_samples import FileLab
 
 INDEX = "application/vnd.oci.image.index.v1+json"
 MANIFEST = "application/vnd.oci.image.manifest.v1+json"
@@ -307,3 +310,16 @@ def test_lock_keeps_what_an_update_has_written_meanwhile(tmp_path, served, monke
     with pytest.raises(OperationError, match="changed while"):
         locked(file, [], served, monkeypatch)
     assert lock.load(STACK, lab(file)) == newer
+
+
+def test_the_update_of_a_stack_needs_only_its_own_file_to_be_valid(tmp_path, monkeypatch):
+    texts = {"a": "imag: a", "b": "image: b", "c": "image: c, ports: ['80:80']"}
+    for name, text in (texts | {"wiki": texts["c"]}).items():
+        (tmp_path / f"{name}.yml").write_text(f"services: {{web: {{{text}}}}}")
+    stacks = {name: {"file": f"{name}.yml"} for name in (*texts, "wiki")}
+    configured = FileLab.at(tmp_path, stacks=stacks).lab()
+    monkeypatch.setattr(lock, "ROOT", tmp_path)
+    monkeypatch.setattr(lock.last_deployed, "read", lambda _: NOTHING)
+    assert sorted(lock.stacks_around(configured, "wiki")) == ["b", "wiki"]
+    with pytest.raises(ComposeError, match="imag"):
+        lock.stacks_around(configured, "a")

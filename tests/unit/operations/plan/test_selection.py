@@ -1,6 +1,7 @@
 """`up APP` changes the application and its share of the lab, in previews of the real Pulumi."""
 
 import json
+from contextlib import nullcontext
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -12,6 +13,7 @@ from cloudlet.operations.plan import events, limited, preview, selection
 from cloudlet.operations.plan.model import PlanAction
 from cloudlet.operations.plan.shared_parts import stack_of
 from cloudlet.pulumi_run.events import parse
+from components.compose.identifiers import IMAGE_LABEL, OWNER_STOPPED_LABEL
 from components.handover.limited import checksum
 from components.project import run_options
 from components.project.run_limit import Limit
@@ -39,7 +41,11 @@ def steps_of(*edits):
 
 
 def changed(stacks, *edits):
-    steps, limit = steps_of(*edits), Limit(stacks=stacks.split(), deployed=DEPLOYED)
+    return chosen_of(stacks, steps_of(*edits))
+
+
+def chosen_of(stacks, steps):
+    limit = Limit(stacks=stacks.split(), deployed=DEPLOYED)
     _, chosen = selection.choose(limit, steps, preview.items_of("school", steps))
     steps = [step for step in steps if step.action and step.urn in chosen]
     return {stack_of(step) or step.type for step in steps} - {"SentImages"}
@@ -77,6 +83,39 @@ def test_the_proxy_learns_of_a_stacks_replicas_while_other_edits_wait(sides):
         _, chosen = selection.choose(limit, steps, preview.items_of("school", steps))
         assert sites
         assert chosen & sites == wanted
+
+
+@pytest.mark.parametrize("is_start", [False, True], ids=["stop", "start"])
+def test_a_stop_or_start_does_not_wait_for_the_hostname_of_a_different_stack(is_start):
+    sides = [({"stopped": []}, {}), ({"stopped": ["site_page"]}, {OWNER_STOPPED_LABEL: "true"})]
+    (old, old_labels), (new, new_labels) = reversed(sides) if is_start else sides
+
+    def edited(step):
+        if step.type == "ProxySite":
+            return replace(step, old=step.old | old, new=step.new | new)
+        if step.name != "site-page-rollout":
+            return step
+        old_spec, new_spec = ({"spec": {"Labels": it}} for it in (old_labels, new_labels))
+        return replace(step, action=PlanAction.CHANGE, old=old_spec, new=new_spec)
+
+    assert chosen_of("site", [*map(edited, steps_of("new_stack_with_name"))]) == {"site"}
+
+
+@pytest.mark.parametrize("user", ["", "root"])
+def test_only_more_than_a_new_image_ties_a_stack_on_the_host_to_the_hostnames(user):
+    def rollout(image, user=""):
+        task = {"ContainerSpec": {"Image": image, "User": user}}
+        spec = {"Labels": {IMAGE_LABEL: image}, "TaskTemplate": task}
+        return {"legend": {"networks": ["host"]}, "spec": spec}
+
+    steps = [
+        replace(step, action=PlanAction.CHANGE, old=rollout("a:2"), new=rollout("a:1", user))
+        if step.name == "site-page-rollout"
+        else step
+        for step in steps_of("new_stack_with_name")
+    ]
+    with pytest.raises(OperationError, match="both change") if user else nullcontext():
+        assert chosen_of("site", steps) == {"site"}
 
 
 def test_a_hostname_that_moves_between_two_stacks_needs_both():
