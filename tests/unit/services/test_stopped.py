@@ -17,11 +17,14 @@ from cloudlet.program import outputs
 from components.compose.identifiers import NOWHERE
 from components.compose.service_defaults import as_stopped
 from components.placement.groups import volume_groups
+from components.remote.ssh import PhoneError
 from components.services import holds, jobs
 from components.services.holds import Hold
 from components.services.one_off import OneOff
 from components.services.specs.docker_spec import constraints_of
 from components.services.specs.spec_settings import settings
+from components.services.unnamed_data import UnnamedData
+from components.storage.volumes import anonymous_volumes
 from tests.support import imitated_lab
 from tests.support.catalogue_samples import FileLab
 from tests.support.fake_manager import Manager
@@ -125,6 +128,18 @@ def test_a_stop_without_pulumi_lasts_until_an_up_that_obeys_the_files(
     assert lab.up() == 0
     assert ("x_web" not in lab.tasks, lab.revisions["y_web"]) == (stays_stopped, revision)
     assert not direct_stop.stop(lab.machines["a"], "z", print)
+
+
+def test_a_stop_without_pulumi_deletes_no_data_in_an_anonymous_volume(tmp_path, monkeypatch):
+    lab = LabWithRollouts(tmp_path, monkeypatch)
+    lab.releases.publish("acme/app")
+    lab.stacks = {"x": {"services": {name: {"image": "acme/app:1.0.0"} for name in ("app", "db")}}}
+    assert lab.up() == 0
+    unnamed = {"x_db": [UnnamedData(service="x_db", image="1", volume="2", path="/data")]}
+    monkeypatch.setattr(anonymous_volumes, "_of_task", lambda *it: (None, unnamed.get(it[2], [])))
+    with pytest.raises(PhoneError, match="x_db has data in /data"):
+        direct_stop.stop(lab.machines["a"], "x", print)
+    assert sorted(lab.tasks) == ["x_app", "x_db"]
 
 
 @pytest.mark.parametrize(
