@@ -11,6 +11,12 @@
 #   volume_cp.sh put FOLDER USER:GROUP
 #       reads a tar from standard input. What it has below `new` replaces nothing, what it has below `changed` does,
 #       and its last file is `complete`. USER:GROUP gets the links. The file `acls` may have a list for setfattr.
+#   volume_cp.sh drop_overwrites FOLDER
+#       deletes what an interrupted overwrite has staged, and prints the free blocks and their size.
+#   volume_cp.sh begin_overwrite FOLDER
+#       prints a new folder beside it, for put.
+#   volume_cp.sh overwrite FOLDER STAGED
+#       replaces files of FOLDER by those in that new folder: all of them or none, even after a power cut.
 #   volume_cp.sh remove FOLDER
 #       deletes NAMES, as for get.
 #   volume_cp.sh checksums FOLDER
@@ -22,6 +28,7 @@
 # shellcheck shell=sh
 . include/volumes.sh
 . include/changes.sh
+. include/discard.sh
 
 # A name is bytes, and need not be UTF-8.
 export LC_ALL=C
@@ -167,6 +174,39 @@ put() {
 	merge "$part/changed" "$top" -f
 	sync -f "$part" 2>/dev/null || sync
 	enter_volume "$1"
+}
+
+drop_overwrites() {
+	enter_volume "$1"
+	discard "${PWD%/*}/$PART".overwrite.*
+	stat -f -c '%a %S' .
+}
+
+begin_overwrite() {
+	enter_volume "$1"
+	mktemp -d "${PWD%/*}/$PART.overwrite.XXXXXX"
+}
+
+# Docker starts no container while the volume lacks its folder. Whoever finds it so completes the swap.
+swap_with_changes() {
+	mv "$1" "${1%/*}/$NEW" || exit
+	mv "$2" "${1%/*}/$NEW_CHANGES" || exit
+	flush "${1%/*}"
+	end_swap "$1" || die "a file cannot be replaced, so only some are; check the phone's disk"
+	flush "$1"
+}
+
+overwrite() {
+	local top
+	enter_volume "$1"
+	top=$PWD
+	cd /
+	[ -d "$2" ] || die "a different command has removed the copied files; run this one again"
+	# A killed restore may have left these.
+	discard "${top%/*}/$NEW" "${top%/*}/$NEW_CHANGES"
+	rm -f "${top%/*}/$NEW_IMAGES"
+	trap '' HUP PIPE
+	with_swap_lock "$top" swap_with_changes "$top" "$2"
 }
 
 remove() {

@@ -51,6 +51,12 @@ class CopyTarget:
         may_start = any(wants_tasks(spec) or jobs.schedule_of(spec) for spec in writers)
         return may_start or bool(self.copy.users - readers)
 
+    @property
+    def is_only_read(self) -> bool:
+        """Whether the volume has services, and even the stopped ones mount it read-only."""
+        is_written = any(_writes(spec, self.copy.volume) for spec in self.services)
+        return bool(self.services) and not is_written
+
 
 def _writes(spec: ServiceSpec, volume: str) -> bool:
     check = spec["TaskTemplate"]["ContainerSpec"].get("Healthcheck", {}).get("Test") or ()

@@ -62,6 +62,8 @@ class Upload(Transfer):
         if database:
             self._replace_database(database, wanted, listing, owner)
             return
+        if plan.replaced:
+            listing = replace(listing, free=on_phone.drop_overwrites(self.session, listing.folder))
         self._check_room(plan, listing)
         if (plan.replaced and self.target.has_writer) or (
             is_interrupted and (plan.replaced or plan.equal)
@@ -70,7 +72,11 @@ class Upload(Transfer):
             return
         self._confirm(plan, self._where)
         with self._sending(plan, self._where) as bar:
-            self._put(listing.folder, plan.sent, wanted, listing, owner, bar)
+            if self.target.is_only_read:
+                # Such files need not fit together, so an interrupted copy keeps what it has sent.
+                self._put(listing.folder, plan.sent, wanted, listing, owner, bar)
+            else:
+                self._put_together(plan.sent, wanted, listing, owner, bar)
 
     @property
     def _user(self) -> str:
@@ -151,7 +157,7 @@ class Upload(Transfer):
             rest = compare(wanted, now.tree).sent
             sent.update(rest)
             with reporting(bar):
-                self._put(now.folder, rest, wanted, now, owner, bar)
+                self._put_together(rest, wanted, now, owner, bar)
 
         self.while_stopped(replace_the_rest)
         equal = plan.equal - sum(
@@ -191,6 +197,20 @@ class Upload(Transfer):
             replacing.room(host, volume).used + plan.disk_needed(listing.block), stage
         )
         self._report(plan, bar, self._where)
+
+    def _put_together(
+        self, sent: Tree, wanted: Tree, old: VolumeListing, owner: str, bar: ByteCounter
+    ) -> None:
+        """Writes the new files, and then replaces the others in one step."""
+        replaced = {path: entry for path, entry in sent.items() if path in old.tree}
+        new = {path: entry for path, entry in sent.items() if path not in replaced}
+        self._put(old.folder, new, wanted, old, owner, bar)
+        if replaced:
+            on_phone.overwrite(
+                self.session,
+                old.folder,
+                lambda staged: self._put(staged, replaced, wanted, old, owner, bar),
+            )
 
     def _put(
         self,

@@ -86,8 +86,8 @@ def change_files(
     echo: Callable[[str], None],
     change: Callable[[], None],
 ) -> None:
-    """Calls ``change`` while the volume's services are stopped. It needs no second copy of the
-    volume, so if it fails, the services stay stopped: their files may not fit together.
+    """Calls ``change`` while the volume's services are stopped. If it fails, they stay
+    stopped, so that the user can repeat it before they write again.
 
     Raises:
         OperationError, PhoneError: a step has failed, or a service does not start.
@@ -104,9 +104,8 @@ def change_files(
             lab=lab, lab_homes=lab_homes, holders=holders, generations={}, echo=echo
         )
         next_steps = (
-            f"The services of {volume} may be stopped, and only some of its files replaced. Run "
-            f"the same command again to finish, or `{hint('refresh up')}` to start them with the "
-            "files as they are"
+            f"The services of {volume} may be stopped. Run the same command again to finish, or "
+            f"`{hint('refresh up')}` to start them"
         )
         try:
             services.stop()

@@ -3,6 +3,8 @@
 
 # New files are staged in NEW. `volume_replace.sh commit` then sets the volume's folder aside, and renames NEW to it.
 NEW=cloudlet.new
+# While `cp` overwrites files, the volume's own folder is NEW, and this one has the files that must still go into it.
+NEW_CHANGES=cloudlet.new.changes
 # Older releases kept the replaced files here until the services had restarted.
 # shellcheck disable=SC2034 # for volume_replace.sh
 OLD=cloudlet.old
@@ -47,10 +49,45 @@ free_kb() {
 	echo $(($blocks / 1024))
 }
 
+is_in_swap() { [ ! -d "$1" ] && [ -d "${1%/*}/$NEW" ]; }
+
+# with_swap_lock FOLDER COMMAND...: an overwrite takes a while, and any listing of the volumes would finish it, too
+with_swap_lock() {
+	{
+		flock 7
+		shift
+		"$@"
+	} 7<"${1%/*}"
+}
+
+# apply_changes FOLDER: renames the files of NEW_CHANGES into NEW, and follows no link that a container has made there
+apply_changes() (
+	top=$(cd -P "${1%/*}" && pwd)/$NEW
+	# shellcheck disable=SC2016 # the inner shell expands it
+	find "${top%/*}/$NEW_CHANGES" -type d -exec sh -c '
+		top=$1 changes=$2
+		shift 2
+		for inner; do
+			target=$top${inner#"$changes"}
+			cd -P "$target" && [ "$PWD" = "$target" ] || exit 1
+			find "$inner" -mindepth 1 -maxdepth 1 ! -type d -print0 | xargs -0 -r mv -f -t . || exit 1
+		done' sh "$top" "${top%/*}/$NEW_CHANGES" {} +
+)
+
 # finish_swap FOLDER: a swap that was killed between its two steps left the volume without a folder
 finish_swap() {
-	if [ -d "$1" ] || [ ! -d "${1%/*}/$NEW" ]; then
-		return 0
+	if is_in_swap "$1"; then
+		with_swap_lock "$1" end_swap "$1"
+	fi
+}
+
+# end_swap FOLDER: the volume gets its folder back even if a change fails, because it would otherwise count as lost
+end_swap() {
+	local status=0
+	is_in_swap "$1" || return 0
+	if [ -d "${1%/*}/$NEW_CHANGES" ]; then
+		apply_changes "$1" || status=1
+		rm -rf "${1%/*}/${NEW_CHANGES:?}"
 	fi
 	if [ -s "${1%/*}/$NEW_IMAGES" ]; then
 		mv "${1%/*}/$NEW_IMAGES" "${1%/*}/$IMAGES"
@@ -58,8 +95,9 @@ finish_swap() {
 		rm -f "${1%/*}/$IMAGES" "${1%/*}/$NEW_IMAGES"
 	fi
 	rm -f "$1"
-	mv "${1%/*}/$NEW" "$1"
+	mv "${1%/*}/$NEW" "$1" || return
 	rm -f "${1%/*}/$WAITS"
+	return "$status"
 }
 
 # copy_images FOLDER FILE: writes the image record of the files in FOLDER into FILE, or removes FILE if they have none

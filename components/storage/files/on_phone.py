@@ -142,6 +142,25 @@ def put(
             batch_before.enter_context(streams.sent(session, line, pieces))
 
 
+def overwrite(session: Session, folder: str, stage: Callable[[str], None]) -> None:
+    """Replaces files in a volume's ``folder`` by those that ``stage`` puts into the folder that it
+    gets. Whatever interrupts this, a service finds all old files or all new ones."""
+    staged = _run(session, "begin_overwrite", folder).removesuffix("\n")
+    stage(staged)
+    _run(session, "overwrite", folder, staged)
+
+
+def drop_overwrites(session: Session, folder: str) -> int:
+    """Deletes what an interrupted :func:`overwrite` has staged. Returns the disk's free bytes."""
+    blocks, block = map(int, _run(session, "drop_overwrites", folder).split())
+    return blocks * block
+
+
+def _run(session: Session, *words: str) -> str:
+    line = shell.command(*words, root=True)
+    return os.fsdecode(b"".join(streams.receive(session, line, shell.script(SCRIPT))))
+
+
 def _acl_record(name: str, entry: FileEntry) -> bytes:
     """Returns the entry's lines for `setfattr --restore`."""
     if not entry.acls:

@@ -17,6 +17,7 @@ from components.remote import shell
 from components.storage.files import on_phone
 from tests.support.file_trees import NAMES, awkward, facts, write
 from tests.support.lab.harness import NAME, ROOT, LabNames, wait_for
+from tests.support.lab.versioned_app import kill_session
 from tests.support.lab.volume_data import VOLUMES
 
 pytestmark = pytest.mark.slow
@@ -167,3 +168,54 @@ class TestCp:
                 # A restart gives the phone a new network device, without the limit.
                 lab.lab("stop", PHONE).ok()
                 lab.lab("start", PHONE).ok()
+
+
+class TestAnInterruptedOverwrite:
+    """The service writes to its volume. Each of the large files is a batch of its own."""
+
+    @pytest.fixture(scope="class")
+    @classmethod
+    def volume(cls, lab, own_stack):
+        store = PLAYER | {"volumes": ["data:/data"]}
+        own_stack.write(yaml.safe_dump({"services": {"db": store}, "volumes": {"data": {}}}))
+        lab.up().ok()
+        name = f"{own_stack.name}_data"
+        lab.on(PHONE, f"cd {on_disk(name)} && for it in a b c d; do printf old >$it; done")
+        return name
+
+    def seen(self, lab, own_stack):
+        """The first bytes of each file, as the service reads them."""
+        assert wait_for(lambda: container(lab, f"{own_stack.name}_db"), 60)
+        read = "sh -c 'for it in /data/*; do head -c 3 $it; echo; done'"
+        return lab.on(PHONE, f"docker exec {container(lab, f'{own_stack.name}_db')} {read}").split()
+
+    def test_up_starts_the_service_on_the_old_files_and_the_same_command_replaces_all(
+        self, lab, own_stack, volume, tmp_path
+    ):
+        write(tmp_path / "new", dict.fromkeys("abcd", b"new".ljust(70 << 20)))
+        words = (tmp_path / "new", f"{volume}:/", "--yes")
+        arrived = f"find {VOLUMES}/{volume} -name b -size +1k 2>/dev/null || true"
+        with lab.start(lab.command("cp", *map(str, words))) as process:
+            while not lab.on(PHONE, arrived):
+                assert process.poll() is None, process.stdout.read()
+            kill_session(process.pid)
+        lab.up().ok()
+        assert self.seen(lab, own_stack) == ["old"] * 4
+        cp(lab, *words).ok()
+        assert self.seen(lab, own_stack) == ["new"] * 4
+        assert "cloudlet.part" not in lab.on(PHONE, f"ls {VOLUMES}/{volume}")
+
+    def test_no_container_starts_on_files_that_a_power_cut_has_left_half_replaced(
+        self, lab, own_stack, volume
+    ):
+        lab.on(
+            PHONE,
+            f"cd {VOLUMES}/{volume} && mv _data cloudlet.new && mkdir cloudlet.new.changes && "
+            "for it in a b c d; do printf end >cloudlet.new.changes/$it; done && "
+            "mv cloudlet.new.changes/a cloudlet.new",
+        )
+        image = f"$(docker inspect -f {{{{.Image}}}} {container(lab, f'{own_stack.name}_db')})"
+        run = f"docker run --rm --mount source={volume},target=/data {image} true 2>&1 || echo no"
+        assert lab.on(PHONE, run).split()[-1:] == ["no"]
+        lab.operations("volumes").ok()
+        assert lab.on(PHONE, f"cd {on_disk(volume)} && cat a b c d") == "end" * 4

@@ -17,6 +17,7 @@ from cloudlet.operations.files.arguments import parse
 from cloudlet.operations.volumes import homes, listing, set_aside_files
 from components.remote.ssh import PhoneError, connect
 from components.remote.swarm_api import NoManagerError
+from components.storage.failover.program.linux import volumes as failover_volumes
 from components.storage.files import on_phone
 from components.storage.files.entries import ACCESS_ACL, DEFAULT_ACL
 from components.storage.volumes import replacing
@@ -282,6 +283,53 @@ def test_writers_stop_for_replaced_files_and_not_for_new_ones(wire, here):
     assert "copied 3 files" in wire.cp(here, "music:/", users=["app_db"], yes=True)
     assert seen == [{"CURRENT": b"1", "LOG": b"1", "photo": b"new"}]
     assert (facts(wire.volume), wire.is_stopped) == (facts(here), False)
+
+
+@pytest.mark.parametrize("users", [["app_db"], []], ids=["running", "stopped"])
+def test_a_cut_overwrite_replaces_no_file(wire, here, monkeypatch, users):
+    monkeypatch.setattr(uploading, "BATCH_BYTES", 1_000_000)
+    write(wire.volume, {f"part/{number}": b"old" for number in range(6)})
+    write(here, {f"part/{number}": os.urandom(500_000) for number in range(6)})
+    before, wire.limit = facts(wire.volume), 2_300_000
+    with pytest.raises((OperationError, PhoneError)):
+        wire.cp(here, "music:/", users=users, yes=True)
+    assert wire.has_ended()
+    assert facts(wire.volume) == before
+    wire.limit = math.inf
+    wire.cp(here, "music:/", users=users, yes=True)
+    assert (facts(wire.volume), wire.beside()) == (facts(here), ["_data"])
+
+
+@pytest.mark.parametrize("by", ["inventory", "failover"])
+@pytest.mark.parametrize("renames", range(1, 6))
+def test_a_power_cut_during_an_overwrite_leaves_all_old_files_or_all_new_ones(
+    wire, here, renames, by
+):
+    write(wire.volume, dict.fromkeys(["top", "a/one", "b/two", "stays"], b"old"))
+    write(here, dict.fromkeys(["top", "a/one", "b/two"], b"newer"))
+    old, own = facts(wire.volume), wire.volume.parent
+    # From the volume's own rename on, so many succeed. Then nothing happens any more.
+    cut = f"""
+    case $1 in */_data) : >"$STATE/renames" ;; esac
+    [ ! -e "$STATE/renames" ] || echo >>"$STATE/renames"
+    [ "$(cat "$STATE/renames" 2>/dev/null | wc -l)" -le {renames} ] || exit 1
+    exec {needed("busybox")} mv "$@"
+    """
+    wire.phone.program("mv", cut)
+    dead = f'[ -e "$STATE/renames" ] || exec {needed("busybox")} rm "$@"'
+    wire.phone.program("rm", dead)
+    with pytest.raises((OperationError, PhoneError)):
+        wire.cp(here, "music:/", users=["app_db"], yes=True)
+    # Docker starts no container without this folder.
+    assert not wire.volume.exists()
+    for name in ("mv", "rm"):
+        wire.phone.program(name, f'exec {needed("busybox")} {name} "$@"')
+    if by == "inventory":
+        wire.phone.succeeds("inventory.sh", "0")
+    else:
+        failover_volumes._finish_swap(own)
+    assert facts(wire.volume) == (old if renames == 1 else old | facts(here))
+    assert "cloudlet.new.changes" not in wire.beside()
 
 
 def test_the_same_command_starts_the_services_that_an_interruption_left_stopped(wire, here):

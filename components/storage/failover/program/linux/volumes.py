@@ -6,6 +6,7 @@ the volume. After a boot, nothing is mounted.
 """
 
 import os
+import shutil
 import sys
 import time
 from collections.abc import Collection, Sequence
@@ -24,6 +25,8 @@ DATA = "_data"
 PLAIN = "cloudlet.plain"
 # Complete staged files that are about to replace the volume's data.
 NEW = "cloudlet.new"
+# The files that an interrupted `cp` must still put into NEW.
+NEW_CHANGES = "cloudlet.new.changes"
 PART = "cloudlet.part.copy"
 WAITS = "cloudlet.waits"
 # The record of the images that ran on the data. It moves with the data.
@@ -282,11 +285,23 @@ def _users(volumes: Sequence[str]) -> dict[str, str]:
 def _finish_swap(volume: Path) -> None:
     """Completes a replacement of the volume's data folder that was killed halfway."""
     if not (volume / DATA).is_dir() and (volume / NEW).is_dir():
+        if (volume / NEW_CHANGES).is_dir():
+            _apply_changes(volume.resolve())
         if (volume / NEW_IMAGES).exists():
             (volume / NEW_IMAGES).rename(volume / IMAGES)
         (volume / DATA).unlink(missing_ok=True)
         (volume / NEW).rename(volume / DATA)
         (volume / WAITS).unlink(missing_ok=True)
+
+
+def _apply_changes(volume: Path) -> None:
+    for top, folders, files in os.walk(volume / NEW_CHANGES):
+        target = volume / NEW / Path(top).relative_to(volume / NEW_CHANGES)
+        # A container may have put a link in the place of a folder.
+        if target.is_dir() and target.resolve() == target:
+            for name in (*files, *(it for it in folders if Path(top, it).is_symlink())):
+                Path(top, name).replace(target / name)
+    shutil.rmtree(volume / NEW_CHANGES)
 
 
 def _name_for_old_data(volume: str) -> str:
