@@ -5,7 +5,8 @@
 #                                    begins the set-aside copy NAME while the services run
 #   volume_update.sh keep VOLUME NAME STACK PURPOSE
 #                                    makes or completes that copy of a volume that no container uses. The inventory lists
-#                                    it only when it is complete
+#                                    it only when it is complete. That of a bind mount after a failed update stays
+#                                    incomplete if it does not fit
 #   volume_update.sh keep_paused STACK [VOLUME NAME]...
 #                                    completes these pre-update backups during one pause of the volumes' writers
 #   volume_update.sh link VOLUME     lets this name stand for the bind mount in the setting FOLDER, in the tasks above.
@@ -47,9 +48,18 @@ link() {
 		rm -f "$links/$1"
 		ln -s "$FOLDER" "$links/$1"
 		disk_of "$(readlink -f "$FOLDER")" >"$links/.$1.disk"
+		kind_of "$FOLDER" >"$links/.$1.kind"
 		flush "$links"
 		readlink -f "$FOLDER"
 		obstacle "$(readlink -f "$FOLDER")"
+	fi
+}
+
+kind_of() {
+	if [ -d "$1" ]; then
+		echo folder
+	elif [ -f "$1" ]; then
+		echo file
 	fi
 }
 
@@ -59,12 +69,21 @@ mounts() { awk '$3 != "autofs" { gsub(/\\040/, " ", $2); sub(/\/*$/, "/", $2); p
 # disk_of PATH: prints the line of the mount that has it
 disk_of() { mounts | WANTED=$1/ awk 'index(ENVIRON["WANTED"], substr($0, length($1) + 2)) == 1' | tail -n 1; }
 
+# has_home PATH: whether it is or contains the home folder of a user who logs in, as cloudlet does
+has_home() {
+	cut -d : -f 6 /etc/passwd | while IFS= read -r home; do
+		if contains " $home/" " ${1%/}/" && [ -e "$home/.ssh/authorized_keys" ]; then
+			echo "$home"
+		fi
+	done | grep -q .
+}
+
 # obstacle PATH: prints why a rollback would replace more than an application's files there, or nothing
 obstacle() {
 	if contains " $(readlink -f "$volumes")/" " ${1%/}/"; then
 		echo "has Docker's own files"
-	elif [ -e "$1/.ssh/authorized_keys" ] && cut -d : -f 6 /etc/passwd | grep -qxF "$1"; then
-		echo "is the home folder of a user of the phone"
+	elif has_home "$1"; then
+		echo "has the home folder of a user of the phone"
 	elif mounts | cut -d ' ' -f 2- | WANTED=$1/ awk 'index($0, ENVIRON["WANTED"]) == 1 && $0 != ENVIRON["WANTED"]' | grep -q .; then
 		echo "has a further disk mounted inside it"
 	elif disk_of "$1" | grep -qE '^(nfs|cifs|smb|ceph|fuse\.(sshfs|rclone|glusterfs))'; then
@@ -74,8 +93,11 @@ obstacle() {
 
 # check_bound VOLUME: a link or a mount may have changed since `link`, and a disk may be missing
 check_bound() {
-	local path reason
-	path=$(readlink -f "$links/$1") || die "the bind mount $1 is missing"
+	local path kind reason
+	[ -e "$links/$1" ] || die "the bind mount $1 is missing; if it is on a disk, mount that again"
+	path=$(readlink -f "$links/$1")
+	kind=$(cat "$links/.$1.kind")
+	[ "$(kind_of "$path")" = "$kind" ] || die "the bind mount $1 is no longer a $kind"
 	[ "$(disk_of "$path")" = "$(cat "$links/.$1.disk")" ] || die "the bind mount $1 is not on its disk; mount that again"
 	reason=$(obstacle "$path")
 	[ -z "$reason" ] || die "the bind mount $1 $reason"
@@ -85,8 +107,10 @@ check_bound() {
 source_of() {
 	if ! is_bound "$1"; then
 		folder_of "$1" || die "the volume $1 is not here"
-	elif [ -d "$links/$1" ]; then
-		check_bound "$1"
+		return
+	fi
+	check_bound "$1"
+	if [ -d "$links/$1" ]; then
 		(cd -P "$links/$1" && pwd)
 	else
 		rm -rf "${links:?}/.$1"
@@ -139,6 +163,7 @@ state_of_base() {
 needs() {
 	local folder
 	if is_bound "$1" && [ -f "$links/$1" ]; then
+		check_bound "$1"
 		# source_of copies it, too.
 		stat -L -c %b "$links/$1"
 		return
@@ -212,7 +237,16 @@ end_copy() {
 }
 
 keep() {
-	local folder base
+	local folder base kilobytes
+	if [ "$4" = failed-update ] && is_bound "$1"; then
+		kilobytes=$(needs "$1")
+		if ! fits "$kilobytes"; then
+			# The old version matters more than the files with which a failed one has filled the disk.
+			create_incomplete "$2" "$3"
+			echo "$4 $3" >"$volumes/$2/$PURPOSE"
+			return
+		fi
+	fi
 	folder=$(idle_source "$1")
 	base=$(base_of "$1")
 	create_incomplete "$2" "$3"
@@ -312,8 +346,19 @@ take_back() {
 	catch_up "$volumes/$1/_data" "$unfinished/files" "$unfinished/marked"
 }
 
+# free_for_links NAME VOLUME: a service's writes would change each copy that shares a file with the volume
+free_for_links() {
+	local sharer
+	for sharer in $(sharers "$1"); do
+		[ "$(purpose_of "$sharer")" != undone-update ] || die "the old files of $2 do not fit; make room"
+		docker volume rm "$sharer" >/dev/null
+		echo "$sharer"
+	done
+	rm -f "$volumes/$1/$COPIED_STATE"
+}
+
 back() {
-	local source folder sharer
+	local source folder
 	source=$(idle_folder "$1")
 	folder=$(idle_folder "$2")
 	if [ -s "$volumes/$1/$COPIED_STATE" ] && [ -s "$volumes/$3/$COPIED_STATE" ]; then
@@ -323,36 +368,55 @@ back() {
 	elif fits "$(copy_kilobytes "$source")" || ! can_link "$source" "$folder"; then
 		duplicate "$source" "${folder%/*}"
 	else
-		# A service's writes would change each copy that shares a file with the volume.
-		for sharer in $(sharers "$1"); do
-			[ "$(purpose_of "$sharer")" != undone-update ] || die "the old files of $2 do not fit; make room"
-			docker volume rm "$sharer" >/dev/null
-			echo "$sharer"
-		done
-		rm -f "$volumes/$1/$COPIED_STATE"
+		free_for_links "$1" "$2"
 		duplicate "$source" "${folder%/*}" link
 		echo linked
 	fi
 }
 
-# PRESENT has every file that this replaces, and a second run completes one that was killed.
+# PRESENT has every file that this replaces, unless `keep` has given it up. A second run completes one that was killed.
 overwrite() {
-	local source folder
+	local source
 	source=$(idle_folder "$1")
-	is_kept "$3" || die "the present files of $2 have no copy"
-	if [ ! -d "$links/$2" ]; then
-		cp -p "$source/file" "$(readlink -f "$links/$2")"
+	is_kept "$3" || [ "$(purpose_of "$3")" = failed-update ] || die "the present files of $2 have no copy"
+	check_bound "$2"
+	if [ -d "$links/$2" ]; then
+		overwrite_folder "$@" "$(readlink -f "$links/$2")"
 	else
-		folder=$(source_of "$2")
-		begin_duplicate "$volumes/$3"
-		or_give_up put_over "$1" "$folder" "$3"
-		rm -rf "$unfinished"
+		rm -rf "${links:?}/.$2"
+		cp -p "$source/file" "$(readlink -f "$links/$2")"
+	fi
+	if [ -e "$volumes/$3/$WAITS" ]; then
+		drop "$3"
 	fi
 	sync
 }
 
-# put_over NAME FOLDER PRESENT
+# overwrite_folder NAME VOLUME PRESENT FOLDER
+overwrite_folder() {
+	local errors
+	# Without a state, an earlier run has begun to link the files.
+	if [ -s "$volumes/$1/$COPIED_STATE" ]; then
+		begin_duplicate "$volumes/$3"
+		if errors=$(put_over "$1" "$4" "$3" 2>&1); then
+			rm -rf "$unfinished"
+			return
+		fi
+		rm -rf "$unfinished"
+		# No link leads out of a mount, even within one file system.
+		if fits 0 || [ "$(disk_of "$4")" != "$(disk_of "$(readlink -f "$volumes")")" ]; then
+			die "the old files of $2 cannot be copied; check that its disk is not full ($(echo "$errors" | head -n 1))"
+		fi
+	fi
+	free_for_links "$1" "$2"
+	find "$4/" -mindepth 1 -maxdepth 1 -exec rm -rf {} +
+	link_folder "$volumes/$1/_data" "$4"
+	echo linked
+}
+
+# put_over NAME FOLDER PRESENT: it deletes the changed files first, which makes room for their old versions
 put_over() {
+	is_kept "$3" || into "$volumes/$3/$COPIED_STATE" state_of "$2" || return
 	mark_for_back "$1" "$3" && catch_up "$volumes/$1/_data" "$2" "$unfinished/marked"
 }
 
@@ -390,6 +454,10 @@ free_disk() {
 	local volume containers
 	[ "$(free_mb "$volumes")" -lt "$FULL_DISK_MB" ] || return 0
 	for volume; do
+		# Docker's filter also takes the source of a bind mount.
+		if is_bound "$volume"; then
+			volume=$(readlink "$links/$volume")
+		fi
 		containers=$(docker ps -q --filter "volume=$volume") || die "Docker does not answer"
 		# Docker fails for one that has ended already.
 		echo "$containers" | xargs -r docker kill >/dev/null 2>&1 || true

@@ -140,7 +140,7 @@ def volumes_to_back_up(
     if not places.homes:
         return []
     check_stop(hosts, manager, coverage.stack, places.homes)
-    _check_room(hosts, coverage.stack, places)
+    _check_room(hosts, coverage.stack, places, "the pre-update backup")
     return sorted(places.homes)
 
 
@@ -173,8 +173,8 @@ def refuse_unnamed(
         ) from None
 
 
-def _check_room(hosts: Mapping[str, Host], stack: str, places: DataLocations) -> None:
-    """Raises UpdateError unless the disks can hold pre-update backups and a rollback."""
+def _check_room(hosts: Mapping[str, Host], stack: str, places: DataLocations, what: str) -> None:
+    """Raises UpdateError unless the disks can hold a copy of the data, and a rollback."""
     needed, free = Counter[str](), dict[str, int]()
     stored, free_in_store = 0, 0
     for volume, home in places.homes.items():
@@ -188,7 +188,7 @@ def _check_room(hosts: Mapping[str, Host], stack: str, places: DataLocations) ->
     for home, size in needed.items():
         if size + _SPARE > free[home]:
             raise UpdateError(
-                f"{home} has only {format_size(free[home])} free, but the pre-update backup of "
+                f"{home} has only {format_size(free[home])} free, but {what} of "
                 f"{stack} needs {format_size(size + _SPARE)}; `{hint('volumes')}` lists old "
                 "copies that you may delete"
             )
@@ -203,7 +203,10 @@ def _check_room(hosts: Mapping[str, Host], stack: str, places: DataLocations) ->
 def check_room_for_rollback(
     hosts: Mapping[str, Host], stack: str, update: Update, places: DataLocations
 ) -> None:
-    """Raises NoRoomError unless the old data fits where hard links cannot bring it."""
+    """Raises UpdateError unless the newer files of the bind mounts fit, and NoRoomError unless the
+    old data fits where hard links cannot bring it."""
+    bound = {name: home for name, home in places.homes.items() if folders.is_folder(name)}
+    _check_room(hosts, stack, DataLocations(homes=bound), "the copy of the newer files")
     replacing.check_room(
         [
             VolumeReplacement(
@@ -318,15 +321,22 @@ def put_back(
 
     # No output here: the update lists the set-aside copies when it ends.
     replacing.replace([target], stage, lambda _: None)
+    return _is_intact(source, printed, echo)
+
+
+def put_folder_back(
+    host: Host, name: str, folder: str, mark: str, echo: Callable[[str], None]
+) -> bool:
+    """Works like :func:`put_back` for a bind mount, in the rollback with the Unix time ``mark``.
+    The folder may be a mount point, so its files are replaced one by one."""
+    printed = _run(host, "overwrite", name, folder, copy_name(folder, int(mark)))
+    return _is_intact(host, printed.split(), echo)
+
+
+def _is_intact(host: Host, printed: Collection[str], echo: Callable[[str], None]) -> bool:
     for deleted in (word for word in printed if word != _LINKED):
-        echo(f"{source.name} had no room to keep the earlier copy {deleted}")
+        echo(f"{host.name} had no room to keep the copy {deleted}")
     return _LINKED not in printed
-
-
-def put_folder_back(host: Host, name: str, folder: str, mark: str) -> None:
-    """Gives a bind mount's folder the files of the backup volume ``name``, in the rollback with the
-    Unix time ``mark``. The folder may be a mount point, so its files are replaced one by one."""
-    _run(host, "overwrite", name, folder, copy_name(folder, int(mark)))
 
 
 def mark(home: Host, volume: str, mark: str) -> None:

@@ -113,8 +113,7 @@ class SwarmLab:
         self.check_owner()
         hosts = self.site.hosts
         if folders.is_folder(volume):
-            data.put_folder_back(hosts[home], name, volume, mark)
-            return True
+            return data.put_folder_back(hosts[home], name, volume, mark, self.echo)
         target = data.rolled_back(volume, self.journal.stack, hosts[home], mark)
         is_intact = data.put_back(name, hosts[source], target, self.echo)
         data.mark(hosts[home], volume, mark)

@@ -2,6 +2,7 @@
 
 import os
 import random
+import shutil
 
 import pytest
 
@@ -268,6 +269,7 @@ def mount(phone, monkeypatch):
         ("var", "Docker's own files"),
         ("shortcut", "Docker's own files"),
         ("home/ada", "home folder"),
+        ("home", "home folder"),
         ("srv", "further disk"),
         ("nas/films", "network storage"),
         ("home/ada/notes", ""),
@@ -299,3 +301,91 @@ def test_a_rollback_deletes_nothing_on_a_disk_that_was_mounted_since(phone, moun
     mount(("ext4", place))
     assert phone.run(SCRIPT, "overwrite", "bind.moved-1", "bind", "bind.moved-2").returncode
     assert (phone.root / "srv/photos/cat").exists()
+
+
+def link_and_back_up(phone, path):
+    phone.succeeds(SCRIPT, "link", "bind", FOLDER=str(phone.root / path))
+    phone.succeeds(SCRIPT, "keep", "bind", "bind.moved-1", "app", "before-update")
+
+
+def test_a_rollback_replaces_no_single_file_on_a_disk_that_was_mounted_since(phone, mount):
+    phone.write("srv/rows", "old")
+    mount()
+    link_and_back_up(phone, "srv/rows")
+    phone.succeeds(SCRIPT, "keep", "bind", "bind.moved-2", "app", "undone-update")
+    phone.write("srv/rows", "of the other disk")
+    mount(("ext4", "srv"))
+    for words in (("needs", "bind"), ("overwrite", "bind.moved-1", "bind", "bind.moved-2")):
+        assert "is not on its disk" in phone.fails(SCRIPT, *words)
+    assert (phone.root / "srv/rows").read_text() == "of the other disk"
+
+
+@pytest.mark.parametrize("is_replaced", [False, True], ids=["vanished", "now a file"])
+def test_a_rollback_does_not_take_a_folder_for_a_file(phone, is_replaced):
+    phone.write("srv/data/file", "old")
+    link_and_back_up(phone, "srv/data")
+    phone.succeeds(SCRIPT, "keep", "bind", "bind.moved-2", "app", "undone-update")
+    shutil.rmtree(phone.root / "srv/data")
+    if is_replaced:
+        phone.write("srv/data", "mine")
+    before = described(phone.root / "srv")
+    for words in (("needs", "bind"), ("overwrite", "bind.moved-1", "bind", "bind.moved-2")):
+        assert "the bind mount bind" in phone.fails(SCRIPT, *words)
+    assert described(phone.root / "srv") == before
+
+
+@pytest.mark.parametrize("path", ["srv", "srv/rows"], ids=["folder", "file"])
+def test_a_bind_mount_is_rolled_back_on_a_disk_that_the_failed_version_has_filled(phone, path):
+    phone.write("srv/rows", "old")
+    link_and_back_up(phone, path)
+    phone.write("srv/rows", "migrated")
+    fill_disk(phone)
+    # A killed run repeats the steps.
+    for _ in range(2):
+        phone.succeeds(SCRIPT, "keep", "bind", "bind.moved-2", "app", "failed-update")
+        assert phone.succeeds(SCRIPT, "overwrite", "bind.moved-1", "bind", "bind.moved-2") == ""
+    assert (phone.root / "srv/rows").read_text() == "old"
+    assert (phone.root / "srv/rows").stat().st_nlink == 1
+    assert not folder(phone, "bind.moved-2").exists()
+
+
+def test_a_full_disk_never_costs_what_users_have_written_to_a_bind_mount(phone):
+    phone.write("srv/rows", "old")
+    link_and_back_up(phone, "srv")
+    phone.write("srv/rows", "of users")
+    fill_disk(phone)
+    assert phone.run(SCRIPT, "keep", "bind", "bind.moved-2", "app", "undone-update").returncode
+    assert phone.run(SCRIPT, "overwrite", "bind.moved-1", "bind", "bind.moved-2").returncode
+    assert (phone.root / "srv/rows").read_text() == "of users"
+
+
+def test_a_bind_mount_gets_links_to_its_old_files_if_copies_do_not_fit(phone):
+    phone.write("srv/rows", "old")
+    phone.write("srv/photos/cat", "unchanged")
+    link_and_back_up(phone, "srv")
+    before = described(phone.root / "srv")
+    (phone.root / "srv/rows").rename(phone.root / "srv/migrated")
+    phone.succeeds(SCRIPT, "keep", "bind", "bind.moved-2", "app", "failed-update")
+    fill_disk(phone)
+    # Only the folders' metadata fits.
+    tar, seen = needed("tar"), phone.state / "tried"
+    full = f'[ -e {seen} ] || {{ touch {seen}; echo "No space left"; exit 2; }}'
+    phone.program("tar", f'[ "$1" != -C ] || {full}\nexec {tar} "$@"')
+    words = ("overwrite", "bind.moved-1", "bind", "bind.moved-2")
+    assert phone.succeeds(SCRIPT, *words).split() == ["bind.moved-2", "linked"]
+    assert described(phone.root / "srv")[0] == before[0]
+    # A killed run repeats the steps.
+    phone.succeeds(SCRIPT, "keep", "bind", "bind.moved-2", "app", "failed-update")
+    assert phone.succeeds(SCRIPT, *words).split() == ["linked"]
+    assert described(phone.root / "srv")[0] == before[0]
+
+
+def test_the_containers_that_fill_the_disk_through_a_bind_mount_are_killed(phone):
+    phone.write("srv/rows", "old")
+    phone.succeeds(SCRIPT, "link", "bind", FOLDER=str(phone.root / "srv"))
+    (phone.state / "free_disk").write_text("0")
+    listed = f'"ps -q --filter volume={phone.root}/srv") echo c1 ;;'
+    kills = 'kill*) echo "$2" >"$STATE/killed" ;;'
+    phone.program("docker", f"case $* in {listed} {kills} esac\n{_DOCKER}")
+    phone.succeeds(SCRIPT, "free", "bind")
+    assert (phone.state / "killed").read_text() == "c1\n"
