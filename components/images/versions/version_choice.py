@@ -169,6 +169,8 @@ class _Chooser:
             choice = replace(choice, doubt=form_doubt)
         elif patch := self._patch():
             choice = replace(choice, doubt=f"the tag {patch.tag} may be a later patch")
+        elif commit := self._later_commit():
+            choice = replace(choice, doubt=f"the tag {commit.tag} is a later build of this version")
         if upgrade or choice.remark:
             return choice
         if why_no_upgrade:
@@ -396,6 +398,27 @@ class _Chooser:
         if patch is None or self._repository.digest(patch.tag) == self._current.digest:
             return None
         return self._first_recent([patch])[0]
+
+    def _later_commit(self) -> Version | None:
+        """Returns the stable tag of the running version, if that has only a different commit. Such
+        tags have no order, so the lock file could not tell that update from a rollback."""
+        running, repository = self._own, self._repository
+        twins = [
+            version
+            for version in self._versions
+            if (version.form, version.order) == (running.form, running.order)
+            if version.system == running.system and "#" in version.variant and version != running
+        ]
+        stable = {repository.digest(tag) for tag in self._stable_tags()} if twins else ()
+        return next(
+            (
+                version
+                for version in twins[:_MAX_DIGEST_LOOKUPS]
+                if (digest := repository.digest(version.tag)) in stable
+                and _is_older(self._current.digest, digest, repository)
+            ),
+            None,
+        )
 
     def _left_out(self) -> str:
         limit, running = self._limit, self._own

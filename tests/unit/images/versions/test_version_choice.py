@@ -257,6 +257,16 @@ def test_dates_decide_where_latest_is_missing_wrong_or_built_separately(history,
     assert cells("app:1.3.1", History(history)) == (newer, "-")
 
 
+@pytest.mark.parametrize(
+    ("other", "is_named"),
+    [("26-03-04 latest", True), ("26-03-04", False), ("26-03-02 latest", False)],
+)
+def test_a_later_commit_of_the_running_version_is_named_if_it_is_stable(other, is_named):
+    history = History(f"26-03-03 2026.3.3-b5c1c28; {other} 2026.3.3-0a1b2c3")
+    choice = choose("app:2026.3.3-b5c1c28", history)
+    assert (choice.tag, "2026.3.3-0a1b2c3" in choice.doubt) == ("2026.3.3-b5c1c28", is_named)
+
+
 @pytest.mark.parametrize("tag", ["latest", "8.0", "16"])
 @pytest.mark.parametrize(("date", "follows"), [("25-02-01", True), ("24-12-01", False)])
 def test_a_moved_tag_is_followed_only_to_a_newer_image(tag, date, follows):
