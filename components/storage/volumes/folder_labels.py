@@ -1,7 +1,7 @@
 """Labels the node that has the data of a service's bind mounts, so that the service stays there."""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import asdict
+from dataclasses import asdict, dataclass
 from typing import Any, NotRequired
 
 import pulumi
@@ -30,6 +30,19 @@ class _Props(SwarmProps):
     drift: NotRequired[str]  # likewise
 
 
+@dataclass(frozen=True, kw_only=True)
+class _Home:
+    """The phone on which a service has had the folders of ``group``."""
+
+    phone: str
+    group: VolumeGroup
+
+    def may_have_files(self, scan: VolumeScan) -> bool:
+        if self.phone not in scan.folders:
+            return self.phone in scan.nodes
+        return any(map(scan.folders[self.phone].get, folder_choice.written_folders(self.group)))
+
+
 class FolderLabelsProvider(Provider):
     """Chooses each service's phone once, and keeps its node label there."""
 
@@ -43,10 +56,11 @@ class FolderLabelsProvider(Provider):
                 yield f"warning: {_masked(line, news)}"
 
     def create(self, props: _Props) -> CreateResult:
-        return CreateResult("folder-labels", _apply(props, {}))
+        return CreateResult("folder-labels", _apply(props, {}, {}))
 
     def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
-        return UpdateResult(_apply(_news, _kept_homes(_olds, _news)))
+        kept = _kept_homes(_olds, _news)
+        return UpdateResult(_apply(_news, kept, _former_homes(_olds, _news)))
 
     def read(self, id_: str, props: _Props) -> ReadResult:
         try:
@@ -97,26 +111,40 @@ def _groups(props: _Props) -> dict[str, VolumeGroup]:
     return {group.users: group for group in groups}
 
 
-def _kept_homes(olds: _Props, news: _Props) -> dict[str, str]:
-    """Returns the phone of each service that still writes to one of its former folders."""
+def _former_homes(olds: _Props, news: _Props) -> dict[str, _Home]:
+    """Returns the last phone and folders of each service that still needs a phone."""
     before, after = _groups(olds), _groups(news)
     renamed = inventory.renamed_phones(olds["phones"], news["phones"])
     return {
-        service: renamed.get(phone, phone)
+        service: _Home(phone=renamed.get(phone, phone), group=before[service])
         for service, phone in olds.get("homes", {}).items()
         if service in after
-        and {*folder_choice.written_folders(before[service])} & after[service].folders.keys()
     }
 
 
-def _apply(props: _Props, kept: Mapping[str, str]) -> dict[str, Any]:
+def _kept_homes(olds: _Props, news: _Props) -> dict[str, str]:
+    """Returns the phone of each service that still writes to one of its former folders."""
+    after = _groups(news)
+    return {
+        service: home.phone
+        for service, home in _former_homes(olds, news).items()
+        if {*folder_choice.written_folders(home.group)} & after[service].folders.keys()
+    }
+
+
+def _apply(props: _Props, kept: Mapping[str, str], former: Mapping[str, _Home]) -> dict[str, Any]:
     """Sets the labels, and returns the resource's outputs."""
     groups, homes = _groups(props), dict(kept)
     problems = [*_separations(props, kept)]
     if new := [group for service, group in groups.items() if service not in kept]:
+        left = {service: home for service, home in former.items() if service not in kept}
         scan, hosts = inventory.scan_lab(props["phones"], {})
-        scan = inventory.with_folders(scan, hosts, new)
-        for group in new:
+        scan = inventory.with_folders(scan, hosts, [*new, *(home.group for home in left.values())])
+        # The stack's check of its data comes later, and a new label would already move the service.
+        staying = {name: home.phone for name, home in left.items() if home.may_have_files(scan)}
+        kept = {**kept, **staying}
+        homes |= kept
+        for group in (group for group in new if group.users not in kept):
             try:
                 if phone := _choose(group, scan):
                     homes[group.users] = phone

@@ -91,10 +91,15 @@ def test_its_phone_stays_while_that_is_off(up):
     assert up(scan(a=FILLED)) == ["b"]
 
 
-def test_a_new_folder_gets_a_new_phone(up):
+@pytest.mark.parametrize(
+    ("former", "home"),
+    [({"b": FILLED}, "b"), ({}, "b"), ({"b": EMPTY}, "a"), ({"b": MISSING}, "a")],
+    ids=["has files", "does not answer", "is empty", "is gone"],
+)
+def test_a_new_folder_gets_a_new_phone_unless_the_service_would_leave_files(up, former, home):
     up(scan(a=EMPTY, b=FILLED))
     edited = props(replace(GROUP, folders={"/new": True}))
-    assert up(scan("b", a={"/new": True}, b=MISSING), edited) == ["a"]
+    assert up(scan("b", a={"/new": True}, **former), edited) == [home]
 
 
 @pytest.mark.parametrize(
