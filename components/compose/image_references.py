@@ -43,6 +43,11 @@ def registry_of(image: str) -> str:
     return host if slash and (host == "localhost" or "." in host or ":" in host) else ""
 
 
+def last_name(image: str) -> str:
+    """Returns the last part of an image's repository, such as ``redis``."""
+    return untagged(image).rpartition("/")[2]
+
+
 def untagged(image: str) -> str:
     """Returns an image reference without its tag and digest."""
     name = image.partition("@")[0]

@@ -3,9 +3,10 @@
 Compose reuses a container's anonymous volumes, but Swarm deletes them with each task.
 """
 
-import posixpath
 from collections.abc import Iterable
 from dataclasses import replace
+
+from components.base.absolute_paths import normalized
 
 from .folders.data_folders import key_of
 from .identifiers import NAMESPACE_LABEL
@@ -27,7 +28,7 @@ def volume_for(stack: str, service: Service, path: str) -> str:
 def uncovered(service: Service, declared: Iterable[str]) -> list[str]:
     """Returns the paths without a mount. A mount of a parent folder does not count for Docker."""
     targets = (mount.target for mount in (*service.mounts, *service.configs, *service.secrets))
-    return sorted({*map(_normalize, declared)} - {"/", *map(_normalize, targets)})
+    return sorted({*map(normalized, declared)} - {"/", *map(normalized, targets)})
 
 
 def with_volumes(stack: str, service: Service, paths: Iterable[str]) -> Service:
@@ -48,7 +49,3 @@ def without_anonymous(stack: str, service: Service) -> Service:
 def _named(stack: str, service: Service, mount: Mount) -> Mount:
     source = volume_for(stack, service, mount.target)
     return replace(mount, source=source, volume_labels={NAMESPACE_LABEL: stack})
-
-
-def _normalize(path: str) -> str:
-    return posixpath.normpath("/" + path.lstrip("/"))

@@ -11,6 +11,7 @@ from fnmatch import fnmatchcase
 from itertools import chain
 
 from components.compose import Service, StackSpec
+from components.compose.image_references import last_name
 from components.compose.translation.run_time import settings_of
 
 _ROUTER = re.compile(r"traefik\.(?:http|tcp)\.routers\.[^.]+\.(.+)")
@@ -98,7 +99,7 @@ def callers(service: Service, spec: StackSpec) -> list[Service]:
 
 def reads_labels(service: Service) -> bool:
     """Returns whether the service is a proxy that discovers its routes from Docker's labels."""
-    repository = service.image.partition("@")[0].rpartition("/")[2].partition(":")[0]
+    repository = last_name(service.image)
     return repository in _LABEL_READERS
 
 

@@ -10,7 +10,7 @@ import re
 from dataclasses import replace
 
 from components.compose import Service, StackSpec
-from components.compose.image_references import untagged
+from components.compose.image_references import last_name
 from components.compose.keys.deploy import EndpointMode
 
 # Matches the whole name of an image or a service. Clients of these servers resolve the name for
@@ -57,8 +57,7 @@ def keep_connections(stack: StackSpec) -> StackSpec:
 
 def is_database(service: Service) -> bool:
     """Returns whether the service or its image has the name of a database or a broker."""
-    image = untagged(service.image).rpartition("/")[2]
-    return any(_DATABASE.fullmatch(name) for name in (image, service.name))
+    return any(_DATABASE.fullmatch(name) for name in (last_name(service.image), service.name))
 
 
 def _endpoint_mode(database: Service) -> EndpointMode | None:

@@ -4,17 +4,17 @@ Replicas often share uploads or code, so only a database counts. This module kno
 compose file says; ``storage/volumes/shared_databases.py`` looks for its files on the phones.
 """
 
-import posixpath
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import PurePosixPath
 
+from components.base.absolute_paths import normalized
 from components.compose import Service, StackSpec, storage
 from components.compose.folders import folder_kinds
 from components.compose.identifiers import ONE_WRITER_LABEL
-from components.compose.image_references import untagged
+from components.compose.image_references import last_name, untagged
 from components.compose.model import Mount
 from components.compose.secret_places import masked
 
@@ -119,7 +119,7 @@ def _pinned_folders(service: Service) -> set[tuple[str, str]]:
 
 
 def _inner(mount: Mount) -> str:
-    return str(_normalized(mount.volume_subpath)).lstrip("/")
+    return normalized(mount.volume_subpath).lstrip("/")
 
 
 def _keeps_database(service: Service) -> bool:
@@ -181,9 +181,9 @@ def _data_folders(service: Service) -> list[str]:
 def _server_kind(service: Service) -> str:
     """Returns the official image on which the service's image may be based. Others, such as
     pgvector, keep its folder for data and its settings."""
-    if (name := _image_name(service)) in _SERVERS:
+    if (name := last_name(service.image)) in _SERVERS:
         return name
-    targets = {str(_normalized(mount.target)) for mount in service.mounts}
+    targets = {normalized(mount.target) for mount in service.mounts}
     if _POSTGRES_PARENT in targets or service.environment.get("PGDATA"):
         return "postgres"
     # MariaDB's entry has the programs of MySQL, too.
@@ -191,16 +191,12 @@ def _server_kind(service: Service) -> str:
     return next((kind for folder, kind in kinds.items() if folder in targets), "")
 
 
-def _image_name(service: Service) -> str:
-    return untagged(service.image).rpartition("/")[2]
-
-
 def _postgres_folders(service: Service, default: str) -> list[str]:
     if folder := service.environment.get("PGDATA"):
         return [folder]
     major = re.match(r":(\d+)", service.image.removeprefix(untagged(service.image)))
     # The tag of a different image may be the version of an extension.
-    major = major if _image_name(service) == "postgres" else None
+    major = major if last_name(service.image) == "postgres" else None
     number = int(major[1]) if major else _FIRST_WITH_OWN_FOLDER
     own = f"{_POSTGRES_PARENT}/{number}/docker"
     if not major:
@@ -210,4 +206,4 @@ def _postgres_folders(service: Service, default: str) -> list[str]:
 
 
 def _normalized(path: str) -> PurePosixPath:
-    return PurePosixPath(posixpath.normpath(f"/{path.lstrip('/')}"))
+    return PurePosixPath(normalized(path))

@@ -8,9 +8,8 @@ import posixpath
 from collections.abc import Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass
-from typing import cast
 
-from components.compose import Mount, storage
+from components.compose import storage
 from components.compose.identifiers import (
     GUARD_PORTS,
     LONGEST_SERVICE,
@@ -19,12 +18,12 @@ from components.compose.identifiers import (
     ONE_WRITER_LABEL,
 )
 from components.compose.keys.labels import is_on
-from components.compose.model import MountType
 from components.remote.swarm_objects import MountSpec, PortSpec, ServiceSpec
 
 from . import command_start
 from .specs.disk_marks import mounts_of
 from .specs.docker_spec import constraints_of
+from .specs.sent_mounts import as_mount
 
 # The container ends, and its service is removed, after so long without a line from the client.
 LEASE_SECONDS = 60
@@ -55,25 +54,13 @@ def name_for(service: str, token: str) -> str:
 
 def written_data(spec: ServiceSpec) -> list[MountSpec]:
     """Returns the mounts through which a service writes to its phone's disk."""
-    return [mount for mount in mounts_of(spec) if _is_data(mount) and not mount.get("ReadOnly")]
+    written = (mount for mount in mounts_of(spec) if not mount.get("ReadOnly"))
+    return [mount for mount in written if storage.is_local_data(as_mount(mount))]
 
 
 def written_sources(spec: ServiceSpec) -> set[str]:
     """Returns the names or paths of the :func:`written_data`."""
     return {mount.get("Source", "") for mount in written_data(spec)}
-
-
-def _is_data(mount: MountSpec) -> bool:
-    driver = mount.get("VolumeOptions", {}).get("DriverConfig", {})
-    return storage.is_local_data(
-        Mount(
-            type=cast("MountType", mount["Type"]),
-            source=mount.get("Source", ""),
-            target=mount["Target"],
-            volume_driver=driver.get("Name"),
-            volume_driver_options=driver.get("Options") or {},
-        )
-    )
 
 
 def must_be_alone(spec: ServiceSpec, asked: OneOff) -> bool:

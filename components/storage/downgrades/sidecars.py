@@ -5,7 +5,7 @@ Any other program may be the client of a database, whose volume it does not moun
 
 import re
 
-from components.compose.image_references import untagged
+from components.compose.image_references import last_name
 
 _PROXIES_AND_CACHES = re.compile(
     r"nginx(-unprivileged)?|caddy|traefik|haproxy|varnish|envoy|cloudflared|oauth2-proxy"
@@ -15,4 +15,4 @@ _PROXIES_AND_CACHES = re.compile(
 
 def is_proxy_or_cache(image: str) -> bool:
     """Returns whether the image has the name of a well-known proxy or cache."""
-    return bool(image and _PROXIES_AND_CACHES.fullmatch(untagged(image).rpartition("/")[2]))
+    return bool(_PROXIES_AND_CACHES.fullmatch(last_name(image)))
