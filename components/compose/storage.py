@@ -9,7 +9,7 @@ from .folders.data_folders import is_release
 from .identifiers import FOLDERS_LABEL, LEAVES_VOLUME_LABEL, VOLUME_LABEL
 from .keys.labels import is_on
 from .model import Mount, Service
-from .system_paths import is_system
+from .system_paths import may_have_data
 
 _OF_ONE_TASK = (".Task.ID", ".Task.Name")
 _OF_ONE_SERVICE = (".Service.", *_OF_ONE_TASK)
@@ -23,7 +23,7 @@ def is_remote(driver: str | None, options: Mapping[str, str]) -> bool:
 def is_local_data(mount: Mount) -> bool:
     """Whether the mount has files on the phone's disk that outlive a task."""
     if mount.type == "bind":
-        return not is_system(mount.source)
+        return may_have_data(mount.source)
     options = mount.volume_driver_options
     return (
         mount.type == "volume"
@@ -32,6 +32,17 @@ def is_local_data(mount: Mount) -> bool:
         and options.get("type") != "tmpfs"
         and not is_remote(mount.volume_driver, options)
     )
+
+
+def is_data(mount: Mount) -> bool:
+    """Whether the mount has files that outlive a task, on the phone or on network storage."""
+    is_shared = is_remote(mount.volume_driver, mount.volume_driver_options)
+    return is_local_data(mount) or (is_shared and bool(mount.source))
+
+
+def is_written_data(mount: Mount) -> bool:
+    """Whether a service may write such files."""
+    return is_data(mount) and not mount.read_only
 
 
 def writable_sources(service: Service) -> list[str]:

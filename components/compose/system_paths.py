@@ -11,6 +11,8 @@ _SYSTEM = re.compile(
     r"|pki|resolv\.conf|shadow|ssl|timezone)(/.*)?"
     r"|/.*\.sock(et)?"
 )
+# The system makes these folders, but keeps nothing of its own there.
+_FOR_USERS = re.compile(r"/(home|media|mnt)|/run/media(/.*)?")
 # An entry of /run that is no socket or pid file, and that no common system service creates.
 _MADE_AT_RUN_TIME = re.compile(
     r"(/var)?/run/(?!(NetworkManager|avahi-daemon|containerd|cups|dbus|docker|lock|log|netns|openrc"
@@ -26,6 +28,11 @@ _FILE = re.compile(
 def is_system(path: str) -> bool:
     """Whether ``path`` is a file, folder or socket of the phone's operating system."""
     return bool(_SYSTEM.fullmatch(path.rstrip("/") or "/"))
+
+
+def may_have_data(path: str) -> bool:
+    """Whether an application may keep its own files at ``path``."""
+    return not is_system(path) or bool(_FOR_USERS.fullmatch(path.rstrip("/")))
 
 
 def is_missing_below_run(path: str) -> bool:

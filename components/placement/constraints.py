@@ -56,6 +56,11 @@ def names_one_phone(constraint: str) -> bool:
     return sign == "==" and key in (NODE_LABEL + PHONE_LABEL, "node.hostname", "node.id")
 
 
+def named_phone(constraints: Iterable[str]) -> str:
+    """Returns the name, hostname or node id by which the constraints select a phone, if any."""
+    return next((_parts(one)[2].lower() for one in constraints if names_one_phone(one)), "")
+
+
 def suggest_constraint(constraint: str, nodes: Iterable[Node]) -> str:
     """Returns a correction for a constraint whose property or value no phone has; empty if there is
     none. ``constraint`` may also be only a property name."""

@@ -2,7 +2,10 @@
 # of the phone or a volume's name, in which * stands for any text.
 #   volume_contents.sh written     prints files if a service has written any there, and else empty
 #   volume_contents.sh databases   prints each file whose name matches the setting NAMES, or that is a SQLite database
+#   volume_contents.sh listing     prints the time of the newest file, and then each of the folder's own entries that is a
+#                                  file or contains one. It prints empty without files, and missing without SOURCE
 # shellcheck shell=sh
+. include/changes.sh
 . include/mirrors.sh
 
 # A database's files are near the top, and a photo library has too many for a whole search in each `up`.
@@ -63,6 +66,58 @@ databases() {
 		done
 		;;
 	esac
+}
+
+# lacks_disk PATH: whether /etc/fstab has a disk for it that is not mounted
+lacks_disk() {
+	[ -e /etc/fstab ] && WANTED=$1/ awk '
+		{ sub(/\/+$/, "", $2) }
+		FILENAME == ARGV[1] { mounted[$2]; next }
+		$1 ~ /^#/ || $2 !~ /^\// || $2 in mounted { next }
+		{ gsub(/\\040/, " ", $2) }
+		index(ENVIRON["WANTED"], $2 "/") == 1 { is_lacking = 1 }
+		END { exit !is_lacking }' /proc/mounts /etc/fstab
+}
+
+# A new disk has lost+found, and cloudlet's marker. The empty last line shows awk that find has succeeded.
+list_folder() {
+	(cd "$1" && despite_changes find . \( -path ./lost+found -o -path ./.cloudlet-disk \) -prune -o \
+		! -type d ! -type s -exec stat -c '%Y %n' {} + && echo) | LC_ALL=C awk '
+		{ is_complete = $0 == "" }
+		/^-?[0-9]+ \.\// {
+			if (newest == "" || $1 + 0 > newest + 0) newest = $1
+			split($0, parts, "/")
+			names[parts[2]]
+		}
+		END {
+			if (!is_complete) exit 1
+			print (newest == "" ? "empty" : newest)
+			for (name in names) print name
+		}'
+}
+
+listing() {
+	local path="$SOURCE"
+	case $SOURCE in
+	/*)
+		if [ ! -e "$SOURCE" ] || lacks_disk "$(readlink -f "$SOURCE")"; then
+			echo missing
+			return
+		fi
+		;;
+	*)
+		path=$(docker_root '')/volumes/$SOURCE/_data
+		[ -d "$path" ] || die "this phone does not serve $SOURCE just now"
+		;;
+	esac
+	path=$path${SUBPATH:+/$SUBPATH}
+	if [ -d "$path" ]; then
+		list_folder "$path"
+	elif [ -s "$path" ]; then
+		stat -L -c %Y "$path"
+	else
+		echo empty
+	fi
 }
 
 main() {

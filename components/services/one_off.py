@@ -18,12 +18,12 @@ from components.compose.identifiers import (
     ONE_WRITER_LABEL,
 )
 from components.compose.keys.labels import is_on
+from components.remote.sent_mounts import as_mount
 from components.remote.swarm_objects import MountSpec, PortSpec, ServiceSpec
 
 from . import command_start
 from .specs.disk_marks import mounts_of
 from .specs.docker_spec import constraints_of
-from .specs.sent_mounts import as_mount
 
 # The container ends, and its service is removed, after so long without a line from the client.
 LEASE_SECONDS = 60

@@ -5,9 +5,10 @@ more cases. This module does no I/O.
 """
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from components.remote.swarm_objects import ServiceSpec
-from components.storage.downgrades import downgrade_inputs, sidecars, version_messages
+from components.storage.downgrades import downgrade_inputs, listings, version_messages
 from components.storage.downgrades.abandoned import Lookups
 from components.storage.downgrades.image_history import OTHER_DATA
 from components.storage.downgrades.version_check import check
@@ -21,8 +22,11 @@ from components.storage.downgrades.version_model import (
 
 _HELD = "`up` holds the stack back, unless you accept that"
 _HELD_WITH_DATA = f"If the service has written there, {_HELD}"
-# Only a phone knows whether a folder inside a volume exists.
-_WHOLE_VOLUMES = Lookups(has_files=lambda _volume, folder: not folder)
+# Only a phone knows whether a folder inside a volume or a bind mount exists.
+_WHOLE_MOUNTS = Lookups(
+    has_files=lambda _volume, folder: not folder,
+    listed=lambda path: {"": listings.Listing()} if path.subpath else listings.UNKNOWN,
+)
 
 
 def for_change(old: ServiceSpec, new: ServiceSpec, image: str) -> Iterator[str]:
@@ -31,22 +35,21 @@ def for_change(old: ServiceSpec, new: ServiceSpec, image: str) -> Iterator[str]:
     ``image`` is the new image's name and tag, which a preview knows before the digest. It is empty
     if cloudlet builds the image, or if the name contains a secret.
     """
-    deployed = downgrade_inputs.deployed([old])
+    # Only the phones know whether a new constraint takes the service from its folders.
+    paths = downgrade_inputs.paths_in(old["TaskTemplate"].get("ContainerSpec") or {})
+    deployed = [replace(service, paths=paths) for service in downgrade_inputs.deployed([old])]
     container = new["TaskTemplate"]["ContainerSpec"]
     mounts = downgrade_inputs.written_volumes(container)
     for service in deployed:
-        # The service may also have data in a database, or in a folder of the phone.
-        has_data = mounts or any(path.is_data for path in service.paths)
-        is_sidecar = not has_data and sidecars.is_proxy_or_cache(image)
-        other = {} if is_sidecar else {OTHER_DATA + service.stack: ""}
         planned = PlannedService(
             service=service.service,
             image=image or service.image,
-            mounts=mounts | other,
+            # The service may also have data in a database, or in a folder of the phone.
+            mounts=mounts | {OTHER_DATA + service.stack: ""},
             paths=downgrade_inputs.paths_in(container),
         )
         volumes = dict.fromkeys(service.mounts, VolumeState())
-        findings = check([planned], deployed, volumes, lookups=_WHOLE_VOLUMES).findings
+        findings = check([planned], deployed, volumes, lookups=_WHOLE_MOUNTS).findings
         for line in version_messages.describe(
             [one for one in findings if isinstance(one, Downgrade) and not one.is_worth_a_trial]
         ):
@@ -60,7 +63,9 @@ def for_change(old: ServiceSpec, new: ServiceSpec, image: str) -> Iterator[str]:
 
 def _left(finding: Abandoned) -> str:
     start = f"empty if {finding.volume} is new"
-    if not finding.is_empty:
+    if finding.mark:
+        start = "without it, unless you have copied it to the new folder"
+    elif not finding.is_empty:
         start = f"without it at {finding.target}, if it has written any"
     return (
         f"{finding.service} leaves its data in {version_messages.old_place(finding)}, and starts "

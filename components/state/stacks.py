@@ -1,10 +1,13 @@
 """The records of a stack's resources. Does no I/O."""
 
-from typing import Any, Final, cast
+import json
+from typing import Any, Final
 
 from components.compose.identifiers import NAMESPACE_LABEL
+from components.compose.storage import is_written_data
+from components.remote.sent_mounts import as_mount
 
-from .raw import Always, Maybe, at, dynamic
+from .raw import SECRET, Always, Maybe, at, dynamic
 from .records import Props, Record
 
 # The types of pulumi-docker, with their kinds as in the paths of Docker's API.
@@ -99,12 +102,11 @@ class DeployedService(ServiceRecord):
 
     @property
     def may_write_mounts(self) -> bool:
-        """Whether it has a writable volume or bind mount, or its mounts are encrypted."""
+        """Whether it writes data, or its mounts are encrypted."""
         mounts: Any = None if self.container is None else self.container.get("Mounts", [])
-        return not isinstance(mounts, list) or any(
-            mount.get("ReadOnly") is not True and mount.get("Type") != "tmpfs"
-            for mount in cast("list[Props]", mounts)
-        )
+        if mounts is None or SECRET in json.dumps(mounts):
+            return True
+        return any(is_written_data(as_mount(mount)) for mount in mounts)
 
     @property
     def image_volumes(self) -> Props | None:

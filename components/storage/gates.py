@@ -291,9 +291,9 @@ class Gates:
 
     async def _check_writers(self, spec: StackSpec) -> Ruling:
         others = [*self._specs.values()]
-        if not writers.shared_folders(spec, others):
+        if not (shared := writers.shared_folders(spec, others)):
             return Ruling()
-        return await in_thread((await self._data_check).check_writers, spec, others)
+        return await in_thread((await self._data_check).check_writers, spec, shared, others)
 
     async def _stop_removed(self, spec: StackSpec) -> None:
         handed_over = self.handed_over.get(spec.name)

@@ -138,6 +138,7 @@ class Data:
     is_imported: bool = False
     stops_filler: bool = False
     purpose: str = ""
+    written: int = 0
 
 
 class Machine:
@@ -158,6 +159,9 @@ class Machine:
             )
             awaited = (f"awaited {line}" for line in self.awaited.splitlines())
             return "\n".join([f"room {self.free} {self.free}", *copies, *awaited])
+        if name == "phone_folders.sh":
+            states = {key: "filled" if it.rows else "empty" for key, it in self.folders.items()}
+            return "\n".join(states.get(it, "missing") for it in words)
         printed = getattr(self, f"do_{words[0]}")(*words[1:], *(settings or {}).values())
         if words[0] in CHANGES:
             self.lab.on_change()
@@ -179,6 +183,14 @@ class Machine:
 
     def do_written(self, volume, subpath):
         return "files" if self._files(volume, subpath) else "empty"
+
+    def do_listing(self, source, subpath):
+        if (data := (self.folders | self.volumes).get(source)) is None:
+            return "missing"
+        start = f"{subpath}/".lstrip("/")
+        rows = (it.removeprefix(start) for it in map(str, data.rows) if it.startswith(start))
+        names = {it.partition("/")[0] for it in rows}
+        return "\n".join([str(data.written), *names]) if names else "empty"
 
     def do_databases(self, volume, subpath, names):
         files = (it.rpartition("/")[2] for it in self._files(volume, subpath))
@@ -758,7 +770,8 @@ class ImitatedLab:
             self._say(line)
         if decision.ruling.refusal or not self._import(spec):
             return None
-        if refusal := data_check.check_writers(spec, self.specs.values()).refusal:
+        shared = writers.shared_folders(spec, self.specs.values())
+        if refusal := data_check.check_writers(spec, shared, self.specs.values()).refusal:
             self._say(refusal)
             return None
         data_check.stop_removed(spec, self._handed_over())
@@ -843,6 +856,7 @@ class ImitatedLab:
         ports = [
             {"Protocol": it.protocol, "TargetPort": it.target} for it in docker_spec._ports(service)
         ]
+        constraints = [*service.placement.constraints]
         return {
             "Name": name,
             "EndpointSpec": {"Ports": ports} if ports else {},
@@ -850,6 +864,7 @@ class ImitatedLab:
             "Mode": {"Replicated": {"Replicas": service.started_replicas}},
             "TaskTemplate": {
                 "ContainerSpec": {"Image": self.planned[name], "Mounts": mounts},
+                **({"Placement": {"Constraints": constraints}} if constraints else {}),
                 **({"RestartPolicy": {"Condition": "none"}} if service.name == "setup" else {}),
             },
         }

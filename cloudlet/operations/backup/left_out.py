@@ -8,7 +8,7 @@ from cloudlet.operations.volumes import mounted
 from components.compose.folders.data_folders import is_release
 from components.compose.identifiers import LEAVES_VOLUME_LABEL
 from components.compose.storage import leaves_volume
-from components.compose.system_paths import is_system
+from components.compose.system_paths import may_have_data
 from components.remote.swarm_objects import MountSpec, ServiceObject, ServiceSpec
 from components.services.specs.disk_marks import is_mark
 from components.services.specs.docker_spec import is_remote_mount
@@ -85,7 +85,7 @@ def _unnamed(user: str, services: Iterable[ServiceObject]) -> str:
 def _outside_of_volumes(spec: ServiceSpec) -> Iterator[str]:
     for mount in _mounts(spec):
         source = mount.get("Source", "")
-        if mount["Type"] == "bind" and not is_system(source) and not is_mark(mount):
+        if mount["Type"] == "bind" and may_have_data(source) and not is_mark(mount):
             yield f"the phone's own path {source}, which {spec['Name']} mounts"
         elif is_remote_mount(mount):
             yield f"the volume {source}, whose files are on a server"

@@ -36,9 +36,7 @@ def written_data(stack: str, specs: Mapping[str, StackSpec]) -> tuple[list[str],
         mount.source
         for service in own_services
         for mount in service.mounts
-        if not mount.read_only and mount.source
-        if storage.is_local_data(mount)
-        or storage.is_remote(mount.volume_driver, mount.volume_driver_options)
+        if storage.is_written_data(mount)
     }
     # A service that is not pinned may have a different volume of this name on each phone.
     unpinned = {

@@ -6,25 +6,32 @@ At each path, it compares what the service last had with what it is about to get
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from . import data_paths, last_mounts
+from components.base.absolute_paths import normalized
+from components.base.slow_hash import slow_hash
+
+from . import data_paths, last_mounts, listings
 from .data_paths import Backing, DataPath
 from .image_history import History, ImageRecord, is_same_image
 from .last_mounts import LastMounts, Surroundings, paths_of
+from .listings import Listings
 from .version_model import Abandoned, Displaced, PlannedService, RetiredTwin, VolumeState
 
 _NEW = VolumeState(is_empty=True)
+_MARK_ROUNDS, _MARK_LENGTH = 10_000, 8
 
 
 @dataclass(frozen=True, kw_only=True)
 class Lookups:
     """The questions that only some edits raise. Each answer is ``None`` if it is unknown.
 
-    ``has_files`` tells whether a service has written files into a folder of a volume, and
+    ``has_files`` tells whether a service has written files into a folder of a volume.
     ``declared_by`` returns the ``VOLUME`` paths of an image that has run on a volume.
+    ``listed`` returns what the phones have in a folder of their own or of a volume.
     """
 
     has_files: Callable[[str, str], bool | None] = lambda _volume, _folder: None
     declared_by: Callable[[str, str], Collection[str] | None] = lambda _image, _volume: None
+    listed: Callable[[DataPath], Listings] = lambda _path: listings.UNKNOWN
 
 
 NO_LOOKUPS = Lookups()
@@ -81,6 +88,10 @@ def left_records(lab: Surroundings, written: Collection[str]) -> dict[str, Image
     }
 
 
+def _mark(path: DataPath) -> str:
+    return slow_hash(path.location.encode(), path.target, _MARK_ROUNDS)[:_MARK_LENGTH]
+
+
 def _as_twin(finding: Abandoned) -> RetiredTwin:
     return RetiredTwin(
         service=finding.service,
@@ -101,7 +112,7 @@ class _Comparison:
     def findings(self) -> Iterator[Abandoned | Displaced]:
         for before in self._data_paths():
             after = data_paths.at(self._paths, before.target)
-            is_same = before.place == after.place
+            is_same = before.has_same_files(after)
             if not is_same and not self._is_replaced(before, after):
                 if self._has_data(before, after):
                     yield self._finding(before, after)
@@ -132,12 +143,11 @@ class _Comparison:
         for path in self._paths:
             if path.target not in known and path.backing is not Backing.GIVEN:
                 hidden = data_paths.at(self.last.paths, path.target)
-                if hidden.is_data and hidden.backing is Backing.VOLUME:
+                if hidden.is_data:
                     yield hidden
 
     def _is_replaced(self, before: DataPath, after: DataPath) -> bool:
         """Whether the user has put other files there, such as a copy of the data."""
-        is_mounted = any(path.target == after.target for path in self._paths)
         if after.backing is Backing.VOLUME:
             if self._volume(after).is_empty or self._is_stale(after):
                 return False
@@ -145,8 +155,13 @@ class _Comparison:
                 return False
             return not after.subpath or bool(self.lookups.has_files(after.source, after.subpath))
         if after.backing is Backing.UNSEEN:
-            return is_mounted and before.backing is Backing.UNSEEN
+            return listings.has_arrived(self._listed(before), self._listed(after), after.phone)
+        is_mounted = any(path.target == after.target for path in self._paths)
         return is_mounted and after.backing is Backing.GIVEN
+
+    def _listed(self, path: DataPath) -> Listings:
+        can_list = path.folder or path.backing is Backing.VOLUME
+        return self.lookups.listed(path) if can_list else listings.UNKNOWN
 
     def _is_stale(self, after: DataPath) -> bool:
         """Whether the service returns to a volume that it has left, as after `git revert`."""
@@ -160,7 +175,7 @@ class _Comparison:
 
     def _has_data(self, before: DataPath, after: DataPath) -> bool:
         if before.backing is Backing.UNSEEN:
-            return True
+            return listings.has_files(self._listed(before)) is not False
         if self._volume(before).is_empty:
             return False
         # A mirrored folder counts here, since a second volume for it is most likely a mistake.
@@ -168,9 +183,10 @@ class _Comparison:
         return is_renamed or self.lookups.has_files(before.source, before.subpath) is not False
 
     def _finding(self, before: DataPath, after: DataPath) -> Abandoned | Displaced:
-        name, known = self.service.service, {(one.target, one.place) for one in self.last.paths}
+        name = self.service.service
+        known = {path.target for path in self.last.paths if path.has_same_files(before)}
         for path in self._paths:
-            if path.place == before.place and (path.target, path.place) not in known:
+            if path.has_same_files(before) and path.target not in known:
                 return Displaced(
                     service=name, volume=before.place, old=before.target, target=path.target
                 )
@@ -182,11 +198,12 @@ class _Comparison:
             folder="" if after.subpath else self.service.imports.get(after.source, ""),
             is_stale=self._is_stale(after),
             is_empty=after.backing is Backing.VOLUME and self._volume(after).is_empty,
+            mark=after.folder and _mark(after),
         )
 
     def _moved_by_image(self, before: DataPath) -> str:
         """Returns the ``VOLUME`` that a new image has in place of the one with this data."""
-        declared, image = {*map(data_paths.normalized, self.service.declared)}, self.last.image
+        declared, image = {*map(normalized, self.service.declared)}, self.last.image
         if not declared or before.target in declared or is_same_image(image, self.service.image):
             return ""
         if before.backing is Backing.VOLUME and self._volume(before).is_empty:
@@ -196,8 +213,8 @@ class _Comparison:
             # Without the old image, only a volume that no service has had shows a new path.
             gained = [path for path in gets if self._is_unused(path)]
         else:
-            former = {*map(data_paths.normalized, former)}
+            former = {*map(normalized, former)}
             gained = [one for one in gets if before.target in former and one.target not in former]
-        if not gained or any(path.place == before.place for path in gained):
+        if not gained or any(path.has_same_files(before) for path in gained):
             return ""
         return gained[0].target

@@ -2,18 +2,20 @@
 
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
-from typing import cast
 
 from components.compose import Service, StackSpec, storage
 from components.compose.folders.data_folders import is_release
 from components.compose.identifiers import IMAGE_LABEL, NAMESPACE_LABEL, OWNER_STOPPED_LABEL
-from components.compose.model import ImageVolumes, Mount, MountType
+from components.compose.model import ImageVolumes
 from components.compose.report import one_line
 from components.images.versions import image_lock, tag_versions
 from components.images.versions.lock_file import StackLock
-from components.remote.swarm_objects import ContainerSpec, MountSpec, ServiceSpec
+from components.placement.constraints import named_phone
+from components.remote.sent_mounts import as_mount
+from components.remote.swarm_objects import ContainerSpec, ServiceSpec
 from components.services.holds import Hold
 from components.services.sending import wants_tasks
+from components.services.specs.disk_marks import is_mark
 from components.services.specs.docker_spec import constraints_of
 
 from . import data_paths
@@ -27,13 +29,23 @@ NO_IMAGE = "none"
 
 def has_data(spec: StackSpec) -> bool:
     """Whether the stack writes anything that outlives a task."""
-    return any(service.mounts for service in planned(spec, {}, StackLock()))
+    return any(_written_data(spec.name, service) for service in own_services(spec).values())
 
 
 def pinned_data(spec: StackSpec) -> list[str]:
     """Returns the stack's written volumes that have a primary phone."""
-    written = {name for service in planned(spec, {}, StackLock()) for name in service.mounts}
+    services = own_services(spec).values()
+    written = {name for service in services for name in _written_data(spec.name, service)}
     return sorted(name for name in written if not name.startswith(OTHER_DATA))
+
+
+def own_services(spec: StackSpec) -> dict[str, Service]:
+    """Returns the stack's services, except the helpers that only unpack the user's files."""
+    return {
+        key: service
+        for key, service in spec.services.items()
+        if not _is_filler(f"{spec.name}_{key}", {one.source: one.target for one in service.mounts})
+    }
 
 
 def declared(specs: Iterable[StackSpec]) -> list[str]:
@@ -47,22 +59,28 @@ def planned(spec: StackSpec, images: Mapping[str, str], lock: StackLock) -> list
     imports = {
         folder.volume: one_line(folder.path) for folder in spec.data_folders if folder.has_files
     }
-    for key, service in spec.services.items():
-        name, mounts = f"{spec.name}_{key}", _written_data(spec.name, service)
-        if not _is_filler(name, {mount.source: mount.target for mount in service.mounts}):
-            image, is_built = images.get(name, ""), service.build is not None
-            files = (file.target for file in (*service.configs, *service.secrets))
-            plain = PlannedService(
-                service=name,
-                image=image,
-                mounts=mounts,
-                is_built=is_built,
-                imports=imports,
-                paths=data_paths.of_mounts(service.mounts, files),
-                declared=spec.image_volumes.get(key, ImageVolumes()).declared,
-            )
-            services.append(plain if is_built else _with_origin(plain, service.image, lock))
+    for key, service in own_services(spec).items():
+        name = f"{spec.name}_{key}"
+        plain = replace(
+            described(name, service, images.get(name, "")),
+            mounts=_written_data(spec.name, service),
+            imports=imports,
+            declared=spec.image_volumes.get(key, ImageVolumes()).declared,
+        )
+        services.append(plain if plain.is_built else _with_origin(plain, service.image, lock))
     return services
+
+
+def described(name: str, service: Service, image: str) -> PlannedService:
+    """Returns what is known of a service without its stack."""
+    files = (file.target for file in (*service.configs, *service.secrets))
+    phone = named_phone(service.placement.constraints)
+    return PlannedService(
+        service=name,
+        image=image,
+        is_built=service.build is not None,
+        paths=data_paths.of_mounts(service.mounts, files, phone),
+    )
 
 
 def deployed(specs: Iterable[ServiceSpec]) -> list[DeployedService]:
@@ -80,7 +98,7 @@ def deployed(specs: Iterable[ServiceSpec]) -> list[DeployedService]:
                 image="" if Hold.UPDATE in labels else image,
                 mounts={**mounts, OTHER_DATA + stack: ""},
                 is_running=spec["Mode"].get("Replicated", {}).get("Replicas") != 0,
-                paths=paths_in(container),
+                paths=paths_in(container, named_phone(constraints_of(spec))),
                 is_stopped=OWNER_STOPPED_LABEL in labels and not wants_tasks(spec),
                 is_as_written=is_same_tag(labels.get(IMAGE_LABEL, ""), image),
             )
@@ -119,26 +137,12 @@ def written_volumes(container: ContainerSpec) -> dict[str, str]:
     }
 
 
-def paths_in(container: ContainerSpec) -> tuple[DataPath, ...]:
-    """Describes the mounts of a ``ContainerSpec``."""
+def paths_in(container: ContainerSpec, phone: str = "") -> tuple[DataPath, ...]:
+    """Describes the mounts of a ``ContainerSpec``, whose service's constraints name ``phone``."""
     contents = (*(container.get("Configs") or ()), *(container.get("Secrets") or ()))
     files = (content["File"]["Name"] for content in contents if "File" in content)
-    return data_paths.of_mounts(map(_as_mount, container.get("Mounts") or ()), files)
-
-
-def _as_mount(mount: MountSpec) -> Mount:
-    options = mount.get("VolumeOptions") or {}
-    driver = options.get("DriverConfig") or {}
-    return Mount(
-        type=cast("MountType", mount["Type"]),
-        # In a preview, a value from another resource is no string yet.
-        source=str(mount.get("Source", "")),
-        target=str(mount["Target"]),
-        read_only=bool(mount.get("ReadOnly")),
-        volume_driver=driver.get("Name"),
-        volume_driver_options=driver.get("Options") or {},
-        volume_subpath=str(options.get("Subpath", "")),
-    )
+    mounts = (as_mount(mount) for mount in container.get("Mounts") or () if not is_mark(mount))
+    return data_paths.of_mounts(mounts, files, phone)
 
 
 def is_filler(spec: ServiceSpec) -> bool:
@@ -156,11 +160,10 @@ def _is_filler(service: str, mounts: Mapping[str, str]) -> bool:
 
 def _written_data(stack: str, service: Service) -> dict[str, str]:
     target_by_volume: dict[str, str] = {}
-    for mount in (mount for mount in service.mounts if not mount.read_only):
-        is_remote = storage.is_remote(mount.volume_driver, mount.volume_driver_options)
+    for mount in filter(storage.is_written_data, service.mounts):
         if mount.source in service.pinned_volumes:
             target_by_volume[mount.source] = mount.target
-        elif is_remote or storage.is_local_data(mount):
+        else:
             target_by_volume[OTHER_DATA + stack] = ""
     return target_by_volume
 

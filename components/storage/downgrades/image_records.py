@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cache, partial
 from typing import Any
 
 from components.images.versions import image_facts
@@ -21,7 +21,9 @@ from components.storage.volumes.scan_model import MOVED
 
 from . import downgrade_inputs, image_history, version_check
 from .abandoned import Lookups
+from .data_paths import DataPath
 from .image_history import OTHER_DATA, ImageRecord
+from .listings import Listing, Listings
 from .version_model import DeployedService, Downgrade, PlannedService, VersionVerdict, VolumeState
 
 SCRIPT = "image_record.sh"
@@ -61,7 +63,7 @@ class LabRecords:
     def __init__(
         self, hosts: Mapping[str, Host], view: SwarmView, registries: Registries | None = None
     ) -> None:
-        self.view, self._registries = view, registries
+        self.view, self._registries, self._phones = view, registries, [*hosts]
         self._hosts = {name: host for name, host in hosts.items() if name not in view.down}
         self._read: dict[str, dict[str, VolumeState]] = {}
 
@@ -88,7 +90,9 @@ class LabRecords:
         records = [version_check.observe(name, volumes[name].record, deployed) for name in written]
         images = version_check.undecided(pulled, records)
         facts = image_facts.look_up(images, self._hosts, self._registries)
-        lookups = Lookups(has_files=self._has_files, declared_by=self._declared_by)
+        lookups = Lookups(
+            has_files=self._has_files, declared_by=self._declared_by, listed=cache(self._listed)
+        )
         return version_check.check(planned, deployed, volumes, declared, facts, lookups)
 
     def expect(self, planned: Sequence[PlannedService]) -> None:
@@ -124,6 +128,20 @@ class LabRecords:
         holders = self._holders(volume)
         answers = self._ask(ask, holders)
         return any(answers) or (False if len(answers) == len(holders) else None)
+
+    def _listed(self, path: DataPath) -> Listings:
+        phones = self._holders(path.source)
+        if path.folder:
+            phones = [phone for phone in self._phones if path.phone in ("", phone)]
+        ask = partial(contents.listing, source=path.folder or path.source, subpath=path.subpath)
+        hosts = {phone: self._hosts[phone] for phone in phones if phone in self._hosts}
+        found: dict[str, Listing | None] = dict.fromkeys(phones)
+        for phone, answer in query_all(ask, hosts).items():
+            if answer is None:
+                del found[phone]
+            elif not isinstance(answer, PhoneError):
+                found[phone] = answer
+        return found
 
     def _declared_by(self, image: str, volume: str) -> list[str] | None:
         def ask(host: Host) -> list[str]:

@@ -6,9 +6,10 @@ The swarm has those of a deployed service. After `down`, only the volumes' recor
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from components.base.absolute_paths import normalized
 from components.images.versions.release_order import is_same_application
 
-from .data_paths import Backing, DataPath, normalized
+from .data_paths import Backing, DataPath
 from .image_history import OTHER_DATA, ImageRecord
 from .version_model import DeployedService, PlannedService, VolumeState
 
@@ -54,8 +55,6 @@ def paths_of(service: PlannedService | DeployedService) -> Sequence[DataPath]:
 def find(service: PlannedService, lab: Surroundings) -> list[LastMounts]:
     """Returns the service's own last mounts, and those of each service that it may replace."""
     known = [*_deployed(lab), *_recorded(service, lab)]
-    # A volume that the service still mounts shows best whom it replaces.
-    sharing = {last.service for last in known if last.volumes & _sources(service)}
     own = [
         last
         for last in known
@@ -64,17 +63,30 @@ def find(service: PlannedService, lab: Surroundings) -> list[LastMounts]:
     ]
     if any(one.service == service.service for one in lab.deployed):
         return own
+    others = [last for last in known if last.service != service.service]
+    # A volume that the service still mounts shows best whom it replaces.
+    sharing = {last.service for last in others if last.volumes & _sources(service)}
     # After `down`, a service that returns to its own volume replaces no other one.
-    is_back = any(last.volumes & _sources(service) and not last.is_retired for last in own)
-    others = [
+    if any(last.volumes & _sources(service) and not last.is_retired for last in own):
+        others = [last for last in others if last.is_deployed]
+    return [*own, *_predecessors(service, others, sharing, lab)]
+
+
+def _predecessors(
+    service: PlannedService,
+    others: Sequence[LastMounts],
+    sharing: Collection[str],
+    lab: Surroundings,
+) -> list[LastMounts]:
+    """Returns those that the service may replace; only the ``sharing`` ones if there are any."""
+    replaced = [
         last
-        for last in known
-        if last.service != service.service and (last.is_deployed or not is_back)
+        for last in others
         if last.service not in lab.declared
         or (last.service in sharing and _has_lost_name(last, lab))
         if _may_replace(service, last, lab) and not _has_other_successor(service, last, lab)
     ]
-    return [*own, *([last for last in others if last.service in sharing] or others)]
+    return [last for last in replaced if last.service in sharing] or replaced
 
 
 def _deployed(lab: Surroundings) -> Iterator[LastMounts]:
@@ -142,7 +154,7 @@ def _recorded_paths(
 
 
 def _may_replace(service: PlannedService, last: LastMounts, lab: Surroundings) -> bool:
-    targets = {normalized(target) for target in service.mounts.values() if target}
+    targets = {path.target for path in paths_of(service) if path.is_data}
     is_linked = bool(last.volumes & _sources(service)) or any(
         path.is_data and path.target in targets for path in last.paths
     )

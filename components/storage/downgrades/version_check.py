@@ -17,7 +17,7 @@ from components.images.versions.release_order import (
     tag_numbers,
 )
 
-from . import abandoned, sidecars
+from . import abandoned
 from .image_history import (
     OTHER_DATA,
     History,
@@ -206,15 +206,17 @@ def older_than(
     the volume's data, according to the image history ``record``."""
     facts = {**(facts or {}), **facts_in([record])}
     record = with_facts(record, facts)
-    starting = [
+    described = (
         PlannedService(
-            service=service.service, image=service.image, facts=facts.get(service.image, NO_FACTS)
+            service=service.service,
+            image=service.image,
+            mounts=service.mounts,
+            paths=service.paths,
+            facts=facts.get(service.image, NO_FACTS),
         )
         for service in users(volume, deployed)
-        if any(service.mounts.values())
-        or any(path.is_data for path in service.paths)
-        or not sidecars.is_proxy_or_cache(service.image)
-    ]
+    )
+    starting = [service for service in described if not service.is_sidecar]
     declared = [service.service for service in deployed]
     former = {
         service.service: _former_names(service, starting, record, declared) for service in starting

@@ -102,6 +102,11 @@ def old_place(finding: Abandoned) -> str:
 
 def keep_volume(*candidates: Abandoned) -> str:
     """Returns advice on keeping the data of a renamed volume or folder."""
+    if candidates[0].mark:
+        return (
+            "To keep the data, take the edit back, or first stop the stack and copy the files "
+            "there with `cp -a`"
+        )
     if any(candidate.old == BIND_MOUNT for candidate in candidates):
         return (
             "To keep the data, take the edit back. Under `compose:`, a bind mount stays one in the "
@@ -137,6 +142,8 @@ def _abandoned(candidates: Sequence[Abandoned]) -> str:
 def _start(finding: Abandoned) -> str:
     if not finding.volume:
         return f"without a volume at {finding.target}"
+    if finding.mark:
+        return "on a different folder, which may lack those files or have older ones"
     if finding.is_stale:
         return f"on its earlier data in {finding.volume}"
     if not finding.is_empty:
@@ -163,7 +170,7 @@ def _displaced(finding: Displaced) -> str:
 
 
 def _named(place: str) -> str:
-    return f"a {BIND_MOUNT}" if place.startswith(BIND_MOUNT) else place
+    return f"a {BIND_MOUNT}" if place == BIND_MOUNT else place
 
 
 def _volume_keys(place: str) -> str:

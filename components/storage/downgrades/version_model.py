@@ -37,7 +37,8 @@ class PlannedService:
     @property
     def is_sidecar(self) -> bool:
         """Whether no version of it can change the format of any data."""
-        return not (self.mounts or self.is_built) and sidecars.is_proxy_or_cache(self.image)
+        has_data = any(self.mounts.values()) or any(path.is_data for path in self.paths)
+        return not (has_data or self.is_built) and sidecars.is_proxy_or_cache(self.image)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -123,7 +124,8 @@ class Overtaken:
 class Abandoned:
     """A finding: at ``target``, a service would get ``volume`` or nothing, while its data stays in
     ``old``. Both are places of a :class:`DataPath`. The volume may be empty, and then get the local
-    ``folder``. It ``is_stale`` if the service has left it before."""
+    ``folder``. It ``is_stale`` if the service has left it before. If the service would get a folder
+    of a phone, ``mark`` stands for that folder's path, which may have a secret."""
 
     service: str
     volume: str
@@ -132,6 +134,7 @@ class Abandoned:
     folder: str = ""
     is_stale: bool = False
     is_empty: bool = False
+    mark: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -6,9 +6,8 @@ from pathlib import PurePosixPath
 from typing import Self
 
 from components.compose import Mount, Service, StackSpec, storage
-from components.images.versions.lock_file import StackLock
 from components.placement.constraints import names_one_phone
-from components.storage.downgrades import downgrade_inputs, sidecars
+from components.storage.downgrades import downgrade_inputs
 from components.storage.volumes import consent
 from components.storage.volumes.consent import Consent
 
@@ -71,27 +70,19 @@ class Coverage:
 
 def is_sidecar(service: Service) -> bool:
     """Returns whether no version of the service can change the format of any data."""
-    has_data = any(map(_is_written_data, service.mounts))
-    return not (service.build or has_data) and sidecars.is_proxy_or_cache(service.image)
+    return downgrade_inputs.described(service.name, service, service.image).is_sidecar
 
 
 def _written(spec: StackSpec) -> Iterator[tuple[str, Service, Mount]]:
     """Yields the mounts of written data, each with its name in the label ``cloudlet.accept``."""
-    own = {one.service for one in downgrade_inputs.planned(spec, {}, StackLock())}
-    for key, service in spec.services.items():
-        for mount in filter(_is_written_data, service.mounts):
-            if f"{spec.name}_{key}" in own:
-                name = f"{key}:{mount.target}" if mount.type == "bind" else mount.source
-                yield _short(spec.name, name), service, mount
+    for key, service in downgrade_inputs.own_services(spec).items():
+        for mount in filter(storage.is_written_data, service.mounts):
+            name = f"{key}:{mount.target}" if mount.type == "bind" else mount.source
+            yield _short(spec.name, name), service, mount
 
 
 def _short(stack: str, name: str) -> str:
     return name.removeprefix(f"{stack}_")
-
-
-def _is_written_data(mount: Mount) -> bool:
-    is_remote = storage.is_remote(mount.volume_driver, mount.volume_driver_options)
-    return not mount.read_only and (is_remote or storage.is_local_data(mount))
 
 
 def _has_one_phone(service: Service) -> bool:

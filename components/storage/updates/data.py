@@ -19,7 +19,7 @@ from components.storage.failover.program.lineage import Generation
 from components.storage.volumes import anonymous_volumes, in_swarm, inventory, on_phones, replacing
 from components.storage.volumes.decision import DataState, decide
 from components.storage.volumes.replacing import SPARE_MB, VolumeReplacement
-from components.storage.volumes.scan_model import StoredHomes, VolumeScan
+from components.storage.volumes.scan_model import MOVED, StoredHomes, VolumeScan
 
 from . import folders, services
 from .coverage import Coverage
@@ -275,9 +275,12 @@ def free_disk(host: Host, volumes: Collection[str]) -> None:
     _run(host, "free", *volumes)
 
 
-def is_full(host: Host) -> bool:
-    """Returns whether the phone's disk lacks the room that an update leaves for the services."""
-    return _free_disk(host) < _SPARE
+def lacks_room(host: Host, name: str) -> bool:
+    """Returns whether the phone's disk lacks the room that an update leaves for the services, or
+    has had none for the copy ``name`` of a bind mount."""
+    if _free_disk(host) < _SPARE:
+        return True
+    return folders.is_folder(name.partition(MOVED)[0]) and name not in _run(host, "kept").split()
 
 
 def _free_disk(host: Host) -> int:

@@ -10,7 +10,9 @@ from threading import Lock
 
 from components.base.errors import CloudletError
 from components.compose import StackSpec
+from components.compose.secret_places import masked
 from components.images.versions.lock_file import StackLock
+from components.placement.writers import SharedFolder
 from components.project import run_options
 from components.project.hints import hint
 from components.project.run_options import RunOptions
@@ -113,16 +115,18 @@ class DataCheck:
             warnings = self._versions.record(spec.name, verdict, None if ruling.refusal else ())
         return replace(ruling, warnings=[*ruling.warnings, *warnings])
 
-    def check_writers(self, spec: StackSpec, others: Collection[StackSpec]) -> Ruling:
-        """Refuses two tasks on the files of a database. Call it after the stack's imports."""
+    def check_writers(
+        self, spec: StackSpec, shared: Sequence[SharedFolder], others: Collection[StackSpec]
+    ) -> Ruling:
+        """Refuses a database in the ``shared`` folders. Call it after the stack's imports."""
         with self._mutex:
             view = self._versions.view
         if not view.managers:
             # Nothing can be deployed now, and an `up` without changes must not fail.
             return Ruling()
         hosts = {name: host for name, host in self._site.hosts.items() if name not in view.down}
-        lines = shared_databases.refusals(spec, others, hosts, view.homes, view.specs)
-        return Ruling(refusal="\n".join(lines))
+        lines = shared_databases.refusals(spec, shared, hosts, view.homes, view.specs)
+        return Ruling(refusal="\n".join(masked(lines, [spec, *others])))
 
     def stop_removed(self, spec: StackSpec, handed_over: Collection[str]) -> list[str]:
         """See :meth:`DowngradeCheck.stop_removed`."""
@@ -199,9 +203,10 @@ class DataCheck:
         """Returns the reason why the images must not start, or their trial if they need one."""
         if resumed:
             return "", self._resumed(spec, planned, resumed)
-        coverage = Coverage.of(spec)
-        if (coverage.names or coverage.lacking) and self._new_on_data(spec.name, planned, verdict):
-            return self._plan(spec, coverage, planned, verdict, given)
+        if self._new_on_data(spec.name, planned, verdict):
+            coverage = Coverage.of(spec)
+            if coverage.names or coverage.lacking:
+                return self._plan(spec, coverage, planned, verdict, given)
         return self._unnamed_data(spec.name, planned, given), None
 
     def _new_on_data(

@@ -11,8 +11,8 @@ from itertools import product
 from pathlib import PurePosixPath
 
 from components.compose.identifiers import FOLDERS_LABEL
-from components.compose.system_paths import is_system
-from components.placement.constraints import names_one_phone
+from components.compose.system_paths import may_have_data
+from components.placement.constraints import named_phone, names_one_phone
 from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.logins import connect
@@ -69,7 +69,7 @@ def register(manager: Engine, hosts: Mapping[str, Host], coverage: Coverage) -> 
         real, _, obstacle = printed.strip().partition("\n")
         if not real:
             continue
-        if obstacle or is_system(real):
+        if obstacle or not may_have_data(real):
             reason = obstacle or "leads to the phone's own files"
             raise NoBackupError(folder.name, f"{folder.name} {reason}")
         _refuse_shared(manager, coverage.stack, folder.name, phone, [path, PurePosixPath(real)])
@@ -123,7 +123,7 @@ def _phone(manager: Engine, stack: str, folder: BoundFolder) -> str:
 
 
 def _named_by(manager: Engine, constraint: str) -> list[str]:
-    wanted = constraint.partition("==")[2].strip().lower()
+    wanted = named_phone([constraint])
     return [
         name_of(node)
         for key, node in nodes_by_id(manager).items()

@@ -109,8 +109,9 @@ class Lab(Protocol):
     def await_standby(self, volumes: Collection[str], home: str, mark: str) -> None:
         """Waits until no standby phone can take over with data from before the rollback."""
 
-    def is_full(self, phone: str) -> bool:
-        """Returns whether the phone's disk has no room for its services."""
+    def lacks_room(self, name: str, phone: str) -> bool:
+        """Returns whether the phone's disk has no room for its services beside the copy ``name``,
+        or has had none for that copy."""
         ...
 
     def drop(self, name: str, phone: str) -> None:
@@ -299,11 +300,11 @@ def _restart(update: Update, lab: Lab) -> Rollback:
     intact = {volume: phone for volume, phone in update.copies.items() if volume in update.intact}
     _drop_backups(update, update.copies.keys() - intact.keys(), lab)
     has_failed = _purpose_of_new_data(update) is Purpose.FAILED_UPDATE
-    if has_failed:
-        _drop_if_full(update, lab)
+    lines = [_set_aside(update, volume, lab, may_drop=has_failed) for volume in update.set_aside]
     lab.echo("starting the old version")
     fault = lab.start_old()
-    _name_set_aside(update, lab, has_failed=has_failed)
+    for line in lines:
+        lab.echo(line)
     if fault:
         for volume, phone in intact.items():
             lab.echo(stores.kept_as(copy_name(volume, update.began), phone))
@@ -315,26 +316,18 @@ def _restart(update: Update, lab: Lab) -> Rollback:
     return Rollback(update=update, fault=fault)
 
 
-def _drop_if_full(update: Update, lab: Lab) -> None:
-    """Deletes a failed version's data if it fills the disk, on which the old one could not run."""
-    for volume, phone in update.set_aside.items():
-        with suppress(CloudletError):
-            if lab.is_full(phone):
-                lab.drop(copy_name(volume, update.undone), phone)
-
-
-def _name_set_aside(update: Update, lab: Lab, *, has_failed: bool) -> None:
-    """Says where the new version's data is. A phone keeps that of a failed one only if it fits."""
-    kept = lab.kept(Purpose.FAILED_UPDATE) if has_failed and update.set_aside else ()
-    for volume, phone in update.set_aside.items():
-        name = copy_name(volume, update.undone)
-        if not has_failed:
-            where = stores.kept_as(name, phone)
-        elif (name, phone) in kept:
-            where = f"{phone} keeps them in {name}, until another version fails"
-        else:
-            where = f"{phone} has no room to keep them"
-        lab.echo(f"{volume} lacks the new version's writes. {where}")
+def _set_aside(update: Update, volume: str, lab: Lab, *, may_drop: bool) -> str:
+    """Returns where the new version's data is. Deletes that of a failed version if it fills the
+    disk, on which the old version could not run."""
+    name, phone = copy_name(volume, update.undone), update.set_aside[volume]
+    lacks = f"{volume} lacks the new version's writes."
+    if not may_drop:
+        return f"{lacks} {stores.kept_as(name, phone)}"
+    with suppress(CloudletError):
+        if lab.lacks_room(name, phone):
+            lab.drop(name, phone)
+            return f"{lacks} {phone} has no room to keep them"
+    return f"{lacks} {phone} keeps them in {name}, until another version fails"
 
 
 def _drop_backups(update: Update, volumes: Collection[str], lab: Lab) -> None:

@@ -129,8 +129,8 @@ class SwarmLab:
         marks = dict.fromkeys(volumes, mark)
         data.await_standby(self.site.hosts, self.journal.stack, home, marks, self.site.echo)
 
-    def is_full(self, phone: str) -> bool:
-        return phone in self.site.hosts and data.is_full(self.site.hosts[phone])
+    def lacks_room(self, name: str, phone: str) -> bool:
+        return phone in self.site.hosts and data.lacks_room(self.site.hosts[phone], name)
 
     def drop(self, name: str, phone: str) -> None:
         data.drop(self.site.hosts[phone], name)

@@ -49,6 +49,8 @@ def phrase(risk: Risk) -> str:
             return " to ".join(contrast(risk.later[-1].image, risk.image))
         case Abandoned(volume=""):
             return f"{risk.service} without {risk.target}"
+        case Abandoned() if risk.mark:
+            return f"{risk.service}:{risk.target} to folder {risk.mark}"
         case Abandoned():
             return f"{risk.old} to {risk.volume}"
         case Displaced():

@@ -1,10 +1,9 @@
 """Looks for a database among the files that several tasks are about to write."""
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 
 from components.compose import StackSpec
-from components.compose.secret_places import masked
 from components.placement import writers
 from components.placement.writers import SharedFolder
 from components.remote.parallel import query_all
@@ -18,7 +17,7 @@ from . import contents
 
 def refusals(
     spec: StackSpec,
-    others: Collection[StackSpec],
+    shared: Iterable[SharedFolder],
     hosts: Mapping[str, Host],
     homes: Mapping[str, Sequence[str]],
     deployed: Iterable[ServiceSpec],
@@ -29,7 +28,7 @@ def refusals(
         one["Name"]: one["Mode"].get("Replicated", {}).get("Replicas", 1) for one in deployed
     }
     lines: list[str] = []
-    for folder in writers.shared_folders(spec, others):
+    for folder in shared:
         names, is_complete = _on_phones(folder, hosts, homes)
         found = [
             name
@@ -43,7 +42,7 @@ def refusals(
         elif not is_complete and not is_shared:
             reason = "may have a database, which no phone can check now"
             lines.append(writers.refusal_for(folder, spec, reason))
-    return [*masked(dict.fromkeys(lines), [spec, *others])]
+    return [*dict.fromkeys(lines)]
 
 
 def _on_phones(

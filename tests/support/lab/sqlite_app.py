@@ -39,8 +39,8 @@ def write_stack(lab, image, name="notes", source="data", port=PORT, **service):
     """Returns the stack's entry for the lab's file. ``source`` is a volume's key, or a folder such
     as ``./data`` below ``lab.folder / name``."""
     is_folder = source.startswith("./")
-    # /mnt belongs to the phone's system, so no rollback removes the record of a refusal.
-    mounts = [f"{source}:/data", *([] if is_folder else ["/mnt:/seen"])]
+    # /var/log belongs to the phone's system, so no rollback removes the record of a refusal.
+    mounts = [f"{source}:/data", *([] if is_folder else ["/var/log:/seen"])]
     web = {"image": image, "ports": [f"{port}:8080"], "volumes": mounts, **service}
     file = lab.folder / name / "compose.yml"
     file.parent.mkdir(exist_ok=True)

@@ -19,7 +19,7 @@ ROWS = ["1:ada", "1:bob"]
 # So a version that dies has died three times within some seconds.
 QUICK = {"restart_policy": {"delay": "1s"}}
 # In a folder of the phone's system, which no update backs up or takes back.
-REFUSED = "/mnt/refused"
+REFUSED = "/var/log/refused"
 VOLUMES = "/var/lib/docker/volumes"
 # Each version migrates two volumes. One that finds later data writes its name into REFUSED,
 # and into the data.
@@ -61,7 +61,10 @@ exit 1
 """
 COMPOSE = {
     "services": {
-        "web": {"ports": [f"{PORT}:8080"], "volumes": ["data:/data", "files:/files", "/mnt:/seen"]},
+        "web": {
+            "ports": [f"{PORT}:8080"],
+            "volumes": ["data:/data", "files:/files", "/var/log:/seen"],
+        },
     },
     "volumes": {"data": {}, "files": {}},
 }

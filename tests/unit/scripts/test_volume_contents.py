@@ -1,6 +1,7 @@
 """A phone tells a service's own files from a mirror's, and knows a database by its files."""
 
 import hashlib
+import os
 
 import pytest
 
@@ -64,7 +65,32 @@ def test_uploads_code_and_the_files_of_tools_are_no_database(phone):
     assert (ask(phone, "databases"), ask(phone, "databases", source="new")) == ([], [])
 
 
-@pytest.mark.parametrize("task", ["written", "databases"])
+def test_a_listing_has_the_newest_files_time_and_the_entries_with_files(phone):
+    top = phone.root / VOLUMES / "data/_data"
+    for path in ("lost+found/#12", ".cloudlet-disk/note"):
+        write(phone, path)
+    assert ask(phone, "listing") == ["empty"]
+    for path, time in {"my rows/a/one": 7, "my rows/two": 2_000_000_000, ".env": 5}.items():
+        write(phone, path)
+        os.utime(top / path, (time, time))
+    (phone.root / "link").symlink_to(top)
+    for source in ("data", str(top), f"{phone.root}/link"):
+        time, *names = ask(phone, "listing", source=source)
+        assert (time, sorted(names)) == ("2000000000", [".env", "my rows"])
+    assert ask(phone, "listing", "my rows/a") == ["7", "one"]
+    assert (ask(phone, "listing", "none"), ask(phone, "listing", ".env")) == (["empty"], ["5"])
+    assert ask(phone, "listing", source=f"{top}/.env") == ["5"]
+
+
+def test_neither_a_missing_folder_nor_that_of_a_missing_disk_is_listed_as_empty(phone):
+    point = phone.root / "my disk"
+    point.mkdir()
+    assert ask(phone, "listing", source=str(point)) == ["empty"]
+    phone.write("etc/fstab", "UUID=1 " + str(point).replace(" ", r"\040") + " ext4 nofail 0 2\n")
+    assert [ask(phone, "listing", source=f"{point}{it}") for it in ("", "/a")] == [["missing"]] * 2
+
+
+@pytest.mark.parametrize("task", ["written", "databases", "listing"])
 def test_a_sealed_volume_is_not_taken_for_an_empty_one(phone, task):
     (phone.root / VOLUMES / "sealed").mkdir()
     (phone.root / VOLUMES / "sealed/_data").symlink_to("sealed by cloudlet")

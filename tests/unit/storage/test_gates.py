@@ -17,6 +17,7 @@ from components.phone import Phone
 from components.placement.pipeline import Ingress, place
 from components.project import run_options
 from components.services.stack_order import arrange
+from components.state.raw import SECRET
 from components.storage import gates
 from components.storage.downgrades.downgrade_check import DowngradeCheck, Ruling
 from components.storage.folders import releases
@@ -172,10 +173,20 @@ def test_two_writers_hold_their_stack_back_and_no_other(real):
     assert {"a-db-rollout", "b-db-rollout"} & {*real.names} == {"b-db-rollout"}
 
 
+VOLUME = {"Type": "volume", "Source": "c_data", "Target": "/data"}
+
+
 @pytest.mark.parametrize(
     ("mounts", "is_checked"),
-    [(None, True), ([{"Type": "volume"}], True), ([{"ReadOnly": True}], False), ([], False)],
-    ids=["not in the state", "had a volume", "only read", "no mount"],
+    [
+        (None, True),
+        ([VOLUME], True),
+        ([VOLUME | {"ReadOnly": {SECRET: "1", "ciphertext": "x"}}], True),
+        ([VOLUME | {"ReadOnly": True}], False),
+        ([VOLUME | {"Type": "bind", "Source": "/var/run/docker.sock"}], False),
+        ([], False),
+    ],
+    ids=["not in the state", "had a volume", "encrypted", "only read", "a socket", "no mount"],
 )
 def test_a_stack_without_mounts_is_checked_if_it_may_have_had_data(
     real, monkeypatch, mounts, is_checked

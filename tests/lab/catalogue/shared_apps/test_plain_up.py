@@ -120,7 +120,7 @@ class TestEditedTags:
 
     def test_a_renamed_volume_is_held_back_until_the_file_accepts_it(self, lab, notes):
         notes.volumes = {"db": {}, "files": {}}
-        notes.keys["volumes"] = ["db:/data", "files:/files", "/mnt:/seen"]
+        notes.keys["volumes"] = ["db:/data", "files:/files", "/var/log:/seen"]
         notes.write("1.4")
         refused = up(lab)
         assert refused.status

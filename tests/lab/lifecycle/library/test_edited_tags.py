@@ -38,7 +38,7 @@ class Notes(Team):
         web = {
             "image": f"{self.image}:{tag}",
             "ports": [f"{app.PORT}:8080"],
-            "volumes": [f"{volume}:/data", "files:/files", "/mnt:/seen"],
+            "volumes": [f"{volume}:/data", "files:/files", "/var/log:/seen"],
             "deploy": app.QUICK | deploy,
         }
         document = {"services": {"web": web}, "volumes": {volume: {}, "files": {}}}

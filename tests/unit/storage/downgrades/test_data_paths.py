@@ -50,6 +50,15 @@ class Lab(ImitatedLab):
 
         self.releases.told = lambda it: told(it) | {"config": {"Volumes": self.declared[it]}}
         monkeypatch.setattr(imitated_lab, "place", with_volumes)
+        # Only the records on the managers' disks have no volume.
+        write = imitated_lab.Machine.do_write
+
+        def with_stacks(machine, records):
+            for name in (line.split()[0] for line in records.splitlines() if line[0] == "@"):
+                machine.volumes.setdefault(name, imitated_lab.Data(rows={"record"}))
+            write(machine, records)
+
+        monkeypatch.setattr(imitated_lab.Machine, "do_write", with_stacks)
 
     def deploy(self, *mounts, release=0, service="web", stack="x", others=None, **deploy):
         web = {"image": f"{APP}:1.{release}.0", "volumes": [*mounts], "deploy": deploy}
@@ -114,17 +123,7 @@ class Lab(ImitatedLab):
 
 @pytest.fixture
 def lab(tmp_path, monkeypatch):
-    made = Lab(tmp_path, monkeypatch)
-    # Only the records on the managers' disks have no volume.
-    write = imitated_lab.Machine.do_write
-
-    def with_stacks(machine, records):
-        for name in (line.split()[0] for line in records.splitlines() if line[0] == "@"):
-            machine.volumes.setdefault(name, imitated_lab.Data(rows={"record"}))
-        write(machine, records)
-
-    monkeypatch.setattr(imitated_lab.Machine, "do_write", with_stacks)
-    return made
+    return Lab(tmp_path, monkeypatch)
 
 
 ROWS = "/data/db/rows"

@@ -25,6 +25,7 @@ from components.storage.downgrades import (
 )
 from components.storage.downgrades.downgrade_check import DowngradeCheck, Ruling, rule
 from components.storage.downgrades.image_records import SwarmView
+from components.storage.downgrades.listings import Listing
 from components.storage.downgrades.version_model import VolumeState
 from components.storage.volumes import in_swarm
 from components.storage.volumes.consent import Consent
@@ -112,6 +113,7 @@ def lab(monkeypatch):
     monkeypatch.setattr(image_records, "read", made.read)
     monkeypatch.setattr(image_records, "write", made.write)
     monkeypatch.setattr(image_records.contents, "has_written_files", lambda *_, **__: True)
+    monkeypatch.setattr(image_records.contents, "listing", lambda *_, **__: Listing(written=1))
     for module in (downgrade_check, image_records):
         monkeypatch.setattr(module, "view_of", lambda _: made.view)
     monkeypatch.setattr(image_records.image_facts, "look_up", lambda *_: {})

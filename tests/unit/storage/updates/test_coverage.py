@@ -27,18 +27,39 @@ def bind(lab, release, stack="y", path="/srv/data", **deploy):
     return lab.up()
 
 
-def test_a_bind_mount_returns_after_a_crash_and_after_an_undo(lab):
-    bind(lab, 0)
-    folder = lab.data("/srv/data")
+@pytest.mark.parametrize("path", ["/srv/data", "/mnt", "/media", "/run/media/usb"])
+def test_a_bind_mount_returns_after_a_crash_and_after_an_undo(lab, path):
+    bind(lab, 0, path=path)
+    folder = lab.data(path)
     folder.rows.add("old")
     lab.breaks(1)
-    assert (bind(lab, 1), folder.schema, folder.rows) == (1, 0, {"old"})
-    assert (bind(lab, 2), folder.schema) == (0, 2)
+    assert (bind(lab, 1, path=path), folder.schema, folder.rows) == (1, 0, {"old"})
+    assert (bind(lab, 2, path=path), folder.schema) == (0, 2)
     folder.rows.add("new")
     undo.undo(lab.application("y"), yes=True)
     assert (lab.up(), folder.schema, folder.rows) == (0, 0, {"old"})
     kept = [it.rows for it in lab.machines["a"].volumes.values() if "undone" in it.purpose]
     assert kept == [{"old", "new"}]
+
+
+def test_an_undo_stops_nothing_if_the_newer_files_of_a_bind_mount_would_not_fit(lab):
+    assert (bind(lab, 0), bind(lab, 1)) == (0, 0)
+    lab.machines["a"].free = 1
+    with pytest.raises(UpdateError, match="a has only"):
+        undo.undo(lab.application("y"), yes=True)
+    assert (lab.stage("y"), lab.data("/srv/data").schema) == (None, 1)
+
+
+def test_a_rollback_names_no_copy_for_which_the_phone_had_no_room(lab, monkeypatch):
+    def keep(volume, name, stack, purpose):
+        if purpose != "failed-update":
+            keep_any(volume, name, stack, purpose)
+
+    keep_any = lab.machines["a"].do_keep
+    monkeypatch.setattr(lab.machines["a"], "do_keep", keep)
+    lab.breaks(1)
+    assert (bind(lab, 0), bind(lab, 1), lab.data("/srv/data").schema) == (0, 1, 0)
+    assert ("a has no room to keep them" in lab.text, "keeps them in" in lab.text) == (True, False)
 
 
 def test_a_folder_that_another_stack_writes_holds_a_new_image_back(lab):
@@ -50,12 +71,6 @@ def test_a_folder_that_another_stack_writes_holds_a_new_image_back(lab):
 
 
 def test_the_same_path_on_a_different_phone_holds_nothing_back(lab):
-    def wanted(spec, service):
-        made = Lab._wanted(lab, spec, service)
-        made["TaskTemplate"]["Placement"] = {"Constraints": [*service.placement.constraints]}
-        return made
-
-    lab._wanted = wanted
     on_b = {"constraints": ["node.labels.cloudlet.phone == b"]}
     assert (bind(lab, 0), bind(lab, 0, "z", placement=on_b), bind(lab, 1)) == (0, 0, 0)
 

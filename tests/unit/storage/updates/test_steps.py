@@ -217,7 +217,7 @@ class World:
         self.start(number_of(self.journal.old))
         return ""
 
-    def is_full(self, _phone):
+    def lacks_room(self, _name, _phone):
         return False
 
     def start_present(self):

@@ -3,7 +3,8 @@
 from typing import cast
 
 from components.compose.model import Mount, MountType
-from components.remote.swarm_objects import MountSpec
+
+from .swarm_objects import MountSpec
 
 
 def as_mount(mount: MountSpec) -> Mount:
