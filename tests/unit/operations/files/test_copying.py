@@ -439,7 +439,8 @@ def test_a_cut_leaves_no_half_file_and_the_next_run_sends_the_rest(wire, way, mo
     assert wire.beside() == ["_data"]
     wire.limit = math.inf
     assert f"copied {6 - len(arrived)} files" in wire.cp(*sides)
-    assert wire.moved < (6 - len(arrived) + 0.1) * 500_000
+    # The rest is the text of the scripts.
+    assert wire.moved // 500_000 == 6 - len(arrived)
     assert facts(target) == facts(source)
 
 
