@@ -24,7 +24,7 @@ from components.storage.volumes.scan_model import MOVED, StoredHomes, VolumeScan
 from . import folders, services
 from .coverage import Coverage
 from .folders import SCRIPT
-from .steps import DataLocations, Purpose, UpdateError, copy_name, sources
+from .steps import DataLocations, Purpose, UpdateError, copy_name, purpose_of_new_data, sources
 
 # After a power cut, a primary phone mounts its failover store within this time.
 MOUNT_TIMEOUT_SECONDS = 60.0
@@ -225,6 +225,10 @@ def cancel_rollback(hosts: Mapping[str, Host], update: Update, places: DataLocat
     """Removes what an unfinished rollback has prepared, unless it may have replaced a volume's
     files. Returns whether it could. A rollback copies these files before it replaces them."""
     if places.in_stores and places.unreachable:
+        return False
+    has_failed = purpose_of_new_data(update) is Purpose.FAILED_UPDATE
+    if has_failed and any(map(folders.is_folder, update.volumes)):
+        # Such a folder is also replaced if its copy does not fit.
         return False
     copies = [
         (volume, name, hosts[phone])

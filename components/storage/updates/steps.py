@@ -274,7 +274,7 @@ def _restore(update: Update, lab: Lab) -> Update:
         name = copy_name(volume, update.undone)
         # An earlier run may have replaced the volume since it made this copy.
         if home not in places.holders.get(name, ()):
-            lab.keep(volume, name, home, _purpose_of_new_data(update))
+            lab.keep(volume, name, home, purpose_of_new_data(update))
         lab.echo(f"putting the old data back into {volume}")
         if lab.put_back(copy_name(volume, update.began), source_phones[volume], volume, home, mark):
             intact.append(volume)
@@ -291,7 +291,8 @@ def _restore(update: Update, lab: Lab) -> Update:
     )
 
 
-def _purpose_of_new_data(update: Update) -> Purpose:
+def purpose_of_new_data(update: Update) -> Purpose:
+    """Returns why a rollback copies the files that it replaces."""
     may_have_users_writes = update.is_undo or update.may_have_served
     return Purpose.UNDONE_UPDATE if may_have_users_writes else Purpose.FAILED_UPDATE
 
@@ -299,7 +300,7 @@ def _purpose_of_new_data(update: Update) -> Purpose:
 def _restart(update: Update, lab: Lab) -> Rollback:
     intact = {volume: phone for volume, phone in update.copies.items() if volume in update.intact}
     _drop_backups(update, update.copies.keys() - intact.keys(), lab)
-    has_failed = _purpose_of_new_data(update) is Purpose.FAILED_UPDATE
+    has_failed = purpose_of_new_data(update) is Purpose.FAILED_UPDATE
     lines = [_set_aside(update, volume, lab, may_drop=has_failed) for volume in update.set_aside]
     lab.echo("starting the old version")
     fault = lab.start_old()
