@@ -42,8 +42,10 @@ def has_arrived(old: Listings, new: Listings, phone: str) -> bool:
     if not originals:
         return None not in old.values() and bool(_filled(new))
     if phone in originals:
-        # The user has chosen among several phones with files.
-        originals = {phone: originals[phone]}
+        # The user has chosen among several phones with files. The others have unrelated ones,
+        # unless they have all the entries of this one, which may then be a bad copy.
+        chosen = originals[phone].names
+        originals = {holder: one for holder, one in originals.items() if one.names >= chosen}
     return all(
         (new.get(phone or holder) or Listing()).may_be_copy_of(original)
         for holder, original in originals.items()

@@ -163,6 +163,15 @@ def test_a_service_moves_to_another_phone_only_with_its_folder(lab, before, is_d
     assert lab.deploy(bind(OLD), **on("a")) == 1
 
 
+@pytest.mark.parametrize(
+    ("files", "written"), [({"photo"}, 9), (FILES, 4)], ids=["half a copy", "outdated"]
+)
+def test_a_first_constraint_moves_no_service_to_a_bad_copy(lab, files, written):
+    start(lab)
+    fill(lab, OLD, files, written, phone="b")
+    assert lab.deploy(bind(OLD), **on("b")) == 1
+
+
 def test_a_constraint_for_the_folders_own_phone_may_come_and_go(lab):
     fill(lab, OLD, {"of another stack"}, written=9, phone="b")
     start(lab)
