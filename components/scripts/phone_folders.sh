@@ -3,9 +3,15 @@
 # shellcheck shell=sh
 
 state_of() {
-	local entries
+	local entries point
 	if [ -d "$1" ]; then
 		entries=$(ls -A "$1") || die "cannot read $1"
+		# Each phone has these mount points in /media.
+		for point in cdrom floppy usb; do
+			if [ -d "$1/$point" ] && [ -z "$(ls -A "$1/$point")" ]; then
+				entries=$(printf '%s\n' "$entries" | sed "/^$point\$/d")
+			fi
+		done
 		if [ -n "$entries" ]; then
 			echo filled
 		else
