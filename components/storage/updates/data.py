@@ -19,12 +19,12 @@ from components.storage.failover.program.lineage import Generation
 from components.storage.volumes import anonymous_volumes, in_swarm, inventory, on_phones, replacing
 from components.storage.volumes.decision import DataState, decide
 from components.storage.volumes.replacing import SPARE_MB, VolumeReplacement
-from components.storage.volumes.scan_model import StoredHomes, VolumeScan
+from components.storage.volumes.scan_model import MOVED, StoredHomes, VolumeScan
 
 from . import folders, services
 from .coverage import Coverage
 from .folders import SCRIPT
-from .steps import DataLocations, Purpose, UpdateError, copy_name, sources
+from .steps import DataLocations, Purpose, UpdateError, copy_name, purpose_of_new_data, sources
 
 # After a power cut, a primary phone mounts its failover store within this time.
 MOUNT_TIMEOUT_SECONDS = 60.0
@@ -140,7 +140,7 @@ def volumes_to_back_up(
     if not places.homes:
         return []
     check_stop(hosts, manager, coverage.stack, places.homes)
-    _check_room(hosts, coverage.stack, places)
+    _check_room(hosts, coverage.stack, places, "the pre-update backup")
     return sorted(places.homes)
 
 
@@ -173,8 +173,8 @@ def refuse_unnamed(
         ) from None
 
 
-def _check_room(hosts: Mapping[str, Host], stack: str, places: DataLocations) -> None:
-    """Raises UpdateError unless the disks can hold pre-update backups and a rollback."""
+def _check_room(hosts: Mapping[str, Host], stack: str, places: DataLocations, what: str) -> None:
+    """Raises UpdateError unless the disks can hold a copy of the data, and a rollback."""
     needed, free = Counter[str](), dict[str, int]()
     stored, free_in_store = 0, 0
     for volume, home in places.homes.items():
@@ -188,7 +188,7 @@ def _check_room(hosts: Mapping[str, Host], stack: str, places: DataLocations) ->
     for home, size in needed.items():
         if size + _SPARE > free[home]:
             raise UpdateError(
-                f"{home} has only {format_size(free[home])} free, but the pre-update backup of "
+                f"{home} has only {format_size(free[home])} free, but {what} of "
                 f"{stack} needs {format_size(size + _SPARE)}; `{hint('volumes')}` lists old "
                 "copies that you may delete"
             )
@@ -203,7 +203,10 @@ def _check_room(hosts: Mapping[str, Host], stack: str, places: DataLocations) ->
 def check_room_for_rollback(
     hosts: Mapping[str, Host], stack: str, update: Update, places: DataLocations
 ) -> None:
-    """Raises NoRoomError unless the old data fits where hard links cannot bring it."""
+    """Raises UpdateError unless the newer files of the bind mounts fit, and NoRoomError unless the
+    old data fits where hard links cannot bring it."""
+    bound = {name: home for name, home in places.homes.items() if folders.is_folder(name)}
+    _check_room(hosts, stack, DataLocations(homes=bound), "the copy of the newer files")
     replacing.check_room(
         [
             VolumeReplacement(
@@ -222,6 +225,10 @@ def cancel_rollback(hosts: Mapping[str, Host], update: Update, places: DataLocat
     """Removes what an unfinished rollback has prepared, unless it may have replaced a volume's
     files. Returns whether it could. A rollback copies these files before it replaces them."""
     if places.in_stores and places.unreachable:
+        return False
+    has_failed = purpose_of_new_data(update) is Purpose.FAILED_UPDATE
+    if has_failed and any(map(folders.is_folder, update.volumes)):
+        # Such a folder is also replaced if its copy does not fit.
         return False
     copies = [
         (volume, name, hosts[phone])
@@ -272,9 +279,12 @@ def free_disk(host: Host, volumes: Collection[str]) -> None:
     _run(host, "free", *volumes)
 
 
-def is_full(host: Host) -> bool:
-    """Returns whether the phone's disk lacks the room that an update leaves for the services."""
-    return _free_disk(host) < _SPARE
+def lacks_room(host: Host, name: str) -> bool:
+    """Returns whether the phone's disk lacks the room that an update leaves for the services, or
+    has had none for the copy ``name`` of a bind mount."""
+    if _free_disk(host) < _SPARE:
+        return True
+    return folders.is_folder(name.partition(MOVED)[0]) and name not in _run(host, "kept").split()
 
 
 def _free_disk(host: Host) -> int:
@@ -318,15 +328,22 @@ def put_back(
 
     # No output here: the update lists the set-aside copies when it ends.
     replacing.replace([target], stage, lambda _: None)
+    return _is_intact(source, printed, echo)
+
+
+def put_folder_back(
+    host: Host, name: str, folder: str, mark: str, echo: Callable[[str], None]
+) -> bool:
+    """Works like :func:`put_back` for a bind mount, in the rollback with the Unix time ``mark``.
+    The folder may be a mount point, so its files are replaced one by one."""
+    printed = _run(host, "overwrite", name, folder, copy_name(folder, int(mark)))
+    return _is_intact(host, printed.split(), echo)
+
+
+def _is_intact(host: Host, printed: Collection[str], echo: Callable[[str], None]) -> bool:
     for deleted in (word for word in printed if word != _LINKED):
-        echo(f"{source.name} had no room to keep the earlier copy {deleted}")
+        echo(f"{host.name} had no room to keep the copy {deleted}")
     return _LINKED not in printed
-
-
-def put_folder_back(host: Host, name: str, folder: str, mark: str) -> None:
-    """Gives a bind mount's folder the files of the backup volume ``name``, in the rollback with the
-    Unix time ``mark``. The folder may be a mount point, so its files are replaced one by one."""
-    _run(host, "overwrite", name, folder, copy_name(folder, int(mark)))
 
 
 def mark(home: Host, volume: str, mark: str) -> None:

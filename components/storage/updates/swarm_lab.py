@@ -114,8 +114,7 @@ class SwarmLab:
         self.check_owner()
         hosts = self.site.hosts
         if folders.is_folder(volume):
-            data.put_folder_back(hosts[home], name, volume, mark)
-            return True
+            return data.put_folder_back(hosts[home], name, volume, mark, self.echo)
         target = data.rolled_back(volume, self.journal.stack, hosts[home], mark)
         is_intact = data.put_back(name, hosts[source], target, self.echo)
         data.mark(hosts[home], volume, mark)
@@ -131,8 +130,8 @@ class SwarmLab:
         marks = dict.fromkeys(volumes, mark)
         data.await_standby(self.site.hosts, self.journal.stack, home, marks, self.site.echo)
 
-    def is_full(self, phone: str) -> bool:
-        return phone in self.site.hosts and data.is_full(self.site.hosts[phone])
+    def lacks_room(self, name: str, phone: str) -> bool:
+        return phone in self.site.hosts and data.lacks_room(self.site.hosts[phone], name)
 
     def drop(self, name: str, phone: str) -> None:
         data.drop(self.site.hosts[phone], name)
