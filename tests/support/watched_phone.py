@@ -23,8 +23,9 @@ case $* in
 *Server.Version*) cat $STATE/version ;;
 'network ls'*) echo abcdefghijkl ;;
 'container inspect'*)
+	[ ! -e $STATE/restarted ] || read -r start <$STATE/restarted
 	for id; do
-		case $id in c?) echo "$id ${STATE%/*}/root/run/docker/netns/task_$id" ;; esac
+		case $id in c?) echo "$id ${STATE%/*}/root/run/docker/netns/task_$id$start" ;; esac
 	done ;;
 *NodeAddr*) printf '%s\\n' 10.0.0.11 10.0.0.11:2377 10.0.0.12:2377 ;;
 *ControlAvailable*) [ -e $STATE/managers ] && echo true || echo false ;;

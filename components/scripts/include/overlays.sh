@@ -70,9 +70,9 @@ read_facts() {
 # fact NETWORK KIND: prints these values of $facts
 fact() { printf '%s\n' "$facts" | sed -n "s/^$1 $2 //p"; }
 
-# each_overlay FUNCTION: calls FUNCTION NETWORK NAMESPACE for all networks in $facts at once. The subshell waits only
-# for these calls.
-each_overlay() (
+# each_overlay FUNCTION: calls FUNCTION NETWORK NAMESPACE for all networks in $facts at once. Call it in a subshell,
+# because it waits for all children.
+each_overlay() {
 	local overlay namespace
 	for overlay in $overlay_ids; do
 		namespace=/run/docker/netns/lb_${overlay%?}
@@ -82,7 +82,7 @@ each_overlay() (
 		"$1" "$overlay" "$namespace" &
 	done 2>/dev/null
 	wait
-)
+}
 
 # answers NAMESPACE ADDRESS. An empty NAMESPACE is the phone's own. A task's kernel answers a ping, whatever its program does.
 answers() {
@@ -103,7 +103,8 @@ look_up() {
 }
 
 # unreachable FIRST [LAST]: prints those of $peers that do not answer on the wifi. It tries only these places of the list.
-unreachable() (
+# Call it in a subshell, too.
+unreachable() {
 	local place=0
 	local peer
 	for peer in $peers; do
@@ -116,7 +117,7 @@ unreachable() (
 		fi &
 	done
 	wait
-)
+}
 
 # list_neighbours: prints `NETWORK neighbour ADDRESS` for each task on other phones, as the kernel knows them
 list_neighbours() {
@@ -172,13 +173,22 @@ task_addresses() {
 }
 
 # find_task_namespaces SECONDS: sets $task_namespaces for the networks in $facts. A load balancer is among a network's
-# containers, but has no id.
+# containers, but has no id. Docker's command starts slowly, so the last answer stays while it is true.
 find_task_namespaces() {
-	local containers
-	task_namespaces=''
+	local known=''
+	local containers container namespace
 	containers=$(printf '%s\n' "$facts" |
-		awk -v most="$TASKS_TO_ASK" '$2 == "container" && $3 !~ /-/ && count[$1]++ < most + 0 { print $3 }')
-	[ -n "$containers" ] || return 0
+		awk -v most="$TASKS_TO_ASK" '$2 == "container" && $3 !~ /-/ && count[$1]++ < most + 0 { printf " %s", $3 }')
+	while read -r container namespace; do
+		if [ -e "$namespace" ]; then
+			known="$known $container"
+		fi
+	done <<-END
+		$task_namespaces
+	END
+	if [ -z "$containers" ] || [ "$containers" = "$known" ]; then
+		return 0
+	fi
 	# It fails if one task has ended, and still describes the others.
 	# shellcheck disable=SC2086 # a list of containers
 	task_namespaces=$(timeout "$1" docker container inspect -f '{{.Id}} {{.NetworkSettings.SandboxKey}}' $containers 2>/dev/null) || true

@@ -219,7 +219,7 @@ is_silent() {
 # find_misses LINES: runs the full probe in the networks that begin these lines, and in those that had a miss.
 # Sets $misses. Fails if Docker cannot be asked.
 find_misses() {
-	local addresses networks results
+	local addresses networks results extra_seconds
 	addresses=$(about_docker '{{println .Swarm.NodeAddr}}{{range .Swarm.RemoteManagers}}{{println .Addr}}{{end}}')
 	own_address=$(echo "$addresses" | head -n 1 | grep .) || return
 	open_port || return
@@ -227,11 +227,9 @@ find_misses() {
 	list_healthy_tasks "$(seconds_up)" || return
 	# shellcheck disable=SC2086 # a list of networks
 	read_facts "$(describe "$INSPECT_SECONDS" --verbose $networks)"
-	results=$(
-		extra_seconds=$(slowness)
-		find_task_namespaces $((INSPECT_SECONDS + extra_seconds))
-		each_overlay probe_overlay
-	)
+	extra_seconds=$(slowness)
+	find_task_namespaces $((INSPECT_SECONDS + extra_seconds))
+	results=$(each_overlay probe_overlay)
 	# If Docker has begun to hang during the probe, each further request would delay its restart by a minute. If its
 	# owner has stopped it, the question would start it again under systemd.
 	if ! docker_is_started || docker_hangs "$HUNG_SECONDS"; then

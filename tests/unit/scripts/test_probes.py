@@ -97,6 +97,20 @@ def test_a_probe_that_has_never_worked_restarts_nothing_and_is_named(phone, prob
     assert (found, named_in_status(phone)) == ({}, [probe])
 
 
+def test_pings_in_the_ingress_network_that_have_never_worked_restart_nothing(phone) -> None:
+    ingress = ["1-quietquiet", "ingress_sbox"]
+    assert not restarts(phone, "no_route", seconds=60, proven=False, namespaces=ingress)
+    assert named_in_status(phone) == ["ingress"]
+
+
+def test_names_are_looked_up_in_the_new_namespace_of_a_container_that_has_restarted(phone) -> None:
+    namespaces = f"{phone.root}/run/docker/netns"
+    restarted = f"mv {namespaces}/task_c1 {namespaces}/task_c1-2; echo -2 >$STATE/restarted"
+    faults = f"[ $clock != 1040 ] || {{ {restarted}; touch $STATE/no_name $STATE/new_task; }}"
+    restarts(phone, seconds=40, version="29.9.3", faults=faults)
+    assert shared(phone) == [",web_db,"]
+
+
 def test_status_says_so_if_docker_has_moved_its_networks(phone: FakePhone) -> None:
     assert not restarts(phone, seconds=20, proven=False, namespaces=["lb_abcdefghi"])
     assert (named_in_status(phone), shared(phone)) == (["networks"], [",:blind,"])

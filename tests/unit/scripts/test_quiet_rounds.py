@@ -71,6 +71,15 @@ def test_a_check_asks_docker_once_and_pings_four_phones_and_one_task(phone: Fake
     assert started == {"docker": 1, "iptables": 1, "ping": 5, "ip": 1}
 
 
+def test_the_full_probe_asks_for_the_namespaces_of_unchanged_tasks_only_once(phone) -> None:
+    faults = "[ $clock != 1040 ] || clock=1800"
+    with running_daemons(phone):
+        restarts(phone, seconds=800, faults=faults, version="29.9.3")
+    calls = phone.calls()
+    assert sum("nslookup" in call for call in calls) == 2
+    assert sum(call[:2] == ["docker", "container"] for call in calls) == 1
+
+
 @pytest.mark.parametrize("loop", ["keep_connections", "keep_checking", "keep_retrying_wifi"])
 def test_the_watchdogs_other_loops_start_nothing(phone: FakePhone, loop: str) -> None:
     for file in ("proc/net/ip_vs", "run/docker/netns/lb_abc", "run/docker/netns/ingress_sbox"):
