@@ -83,8 +83,16 @@ for key in keys/* ''; do
 done
 read -r config <config
 [ "$config" = sound ] || fatal 1 "$config"
+# As restic 0.20, which fails if it comes across a damaged snapshot.
+case $task:${ids:-abababab} in
+snapshots:abababab | copy:abababab)
+	[ ! -e "${there:-.}/damaged" ] ||
+		fatal 1 "failed to load snapshot abababab: LoadRaw(<snapshot/ab>): invalid data returned" ;;
+esac
 case $task in
-list) ls keys ;;
+list)
+	[ "$ids" = snapshots ] || exec ls keys
+	ls | sed -n 's/\\.json$//p; s/^damaged$/abababab/p' ;;
 key)
 	[ ! -e lock ] || fatal 11 "repository is already locked"
 	add_key "$new"
@@ -102,7 +110,7 @@ restore) tar -C "$target" -xpf "${ids%:*}.tar" ;;
 copy) cp -r "$there"/*.* "$there/snapshots" . ;;
 forget) for id in $ids; do rm "$id".*; done ;;
 dump) cat "${ids%% *}.tar" ;;
-snapshots) grep -hs "$tag" ./*.json || true ;;
+snapshots) grep -hs "$tag" ./${ids:-*}.json || true ;;
 esac
 """
 _SFTP = """

@@ -1,9 +1,10 @@
-"""A phone starts anew if a repository was damaged in its first backup, and only then."""
+"""A phone starts anew if a repository was damaged in its first backup, and only then. A damaged
+snapshot costs no other one."""
 
 import pytest
 
 from components.remote import shell
-from tests.support.backup_phone import BackupPhone
+from tests.support.backup_phone import NAS, BackupPhone
 from tests.support.fake_phone import calling
 from tests.support.file_trees import write
 
@@ -65,6 +66,26 @@ def test_a_repository_with_another_password_stays(phone):
     phone.round()
     assert not set_aside(phone)
     assert "SET=previousSecrets.backupPassword" in phone.problems()[0].message
+
+
+def test_a_damaged_snapshot_is_named_and_hides_no_other_from_a_restore(phone):
+    phone.round()
+    (phone.servers / "nas" / VOLUME / "damaged").touch()
+    assert phone.files(VOLUME) == {"photo": b"photo"}
+    write(phone.data(VOLUME), {"photo": b"newer"})
+    phone.round()
+    assert phone.files(VOLUME) == {"photo": b"newer"}
+    assert "delete the file snapshots/abababab*" in phone.problems()[0].message
+
+
+def test_a_damaged_snapshot_keeps_no_backup_from_the_other_places(phone):
+    phone.configure((NAS, NAS.replace("nas", "attic")))
+    phone.round()
+    (phone.servers / "nas" / VOLUME / "damaged").touch()
+    write(phone.data(VOLUME), {"photo": b"newer"})
+    phone.round()
+    phone.off("nas")
+    assert phone.files(VOLUME) == {"photo": b"newer"}
 
 
 def test_a_phone_leaves_the_repository_that_another_has_just_made_anew(phone):
