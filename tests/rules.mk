@@ -59,6 +59,9 @@ docs: check-arguments #@ build the manual as a site with search; a broken link f
 # One lab for each core, and at most four. With more, RabbitMQ does not start within its time.
 SIDE_BY_SIDE = --numprocesses logical --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 
+# The quick labs do not wait for the build of Docker 29.
+WITHOUT_BUILD = CLOUDLET_DEBIANS_DOCKER=1
+
 SUBMAKE = $(MAKE) --no-print-directory
 FAST = -m "not slow and not integration"
 FAST_OR_PROMISE = -m "promise or not (slow or integration)"
@@ -75,7 +78,7 @@ fast-tests: ready-packages
 smoke-test:
 	@[ -e .cloudlet/toolchain ] || $(PYTHON) -m tests.first_install
 	@$(SUBMAKE) ready
-	@$(PYTEST) -v tests/lab/lifecycle/smoke
+	@$(WITHOUT_BUILD) $(PYTEST) -v tests/lab/lifecycle/smoke
 
 test-unit: ready-packages #@ the fast unit tests, as plain `pytest`; they need only Python
 	@$(UNIT_TESTS) $(FAST)
@@ -95,7 +98,7 @@ test-go: ready-packages #@ the tests of the Go programs
 MARKS := not slow
 
 test-lab: ready-packages ready #@ the real Pulumi engine against simulated phones; MARKS=ci runs CI's labs
-	@$(PYTEST) -v -m "$(MARKS)" $(SIDE_BY_SIDE) tests/lab
+	@$(WITHOUT_BUILD) $(PYTEST) -v -m "$(MARKS)" $(SIDE_BY_SIDE) tests/lab
 
 test-long: ready-tests #@ all tests, slow ones included; PART=power runs one part, PART=phones/ a subject; MINUTES=60 is a time budget
 	@exec $(PYTHON) -m tests.long_run --unit '$(UNIT_TESTS)' $(if $(MINUTES),--minutes $(MINUTES)) $(PART)

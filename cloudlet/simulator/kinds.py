@@ -16,8 +16,8 @@ _ADDITIONS = (
     *("systemd", "firewall", "apk", _STOCK, _ALPINE),
     *("wrong-clock", _NEWER_DOCKER, "wired", _SLOW),
 )
-# One word for everything that a release of postmarketOS has.
-_RELEASES = {"nura": ("sudo-rs", "systemd", "firewall", "apk")}
+# One word for everything that the current release of postmarketOS has.
+_RELEASES = {"nura": ("sudo-rs", "systemd", "firewall", "apk", _NEWER_DOCKER)}
 WORDS = (*_ROOT, *_ADDITIONS, *_RELEASES)
 
 

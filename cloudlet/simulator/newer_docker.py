@@ -1,6 +1,6 @@
-"""Builds Docker 29 from its Go modules, for simulated phones of the kind `docker-29`.
+"""Builds Docker 29 and restic from their Go modules, for simulated phones of the kind `docker-29`.
 
-Debian has no package of it. The phones still use Debian's `docker` CLI, and its OCI runtime crun.
+postmarketOS has much newer versions than Debian. The phones use Debian's OCI runtime crun.
 """
 
 import shutil
@@ -16,9 +16,13 @@ CACHE = STATE / "cache" / "docker-29"
 # These tags leave out parts that no phone needs, such as Kubernetes' part of containerd. Without
 # inlining, compiling takes half the time.
 _TAGS = "osusergo,no_cri,no_btrfs,no_devmapper,no_zfs,no_aufs,no_tracing,disable_grpc_modules"
-# Docker prints this version.
-_VERSION = "-X github.com/moby/moby/v2/dockerversion.Version=29.8.1"
-_FLAGS = (f"-tags={_TAGS}", "-trimpath", "-gcflags=all=-l", f"-ldflags=-s -w {_VERSION}")
+# The release of Docker that has the same commit as the module's version of moby.
+_VERSION = "29.9.1"
+_LINKER = (
+    f"-s -w -X github.com/moby/moby/v2/dockerversion.Version={_VERSION} "
+    f"-X github.com/docker/cli/cli/version.Version={_VERSION}"
+)
+_FLAGS = (f"-tags={_TAGS}", "-trimpath", "-gcflags=all=-l", f"-ldflags={_LINKER}")
 
 
 def ensure(docker: DockerCli, log: Log) -> Path:

@@ -48,15 +48,17 @@ BACKUP_PASSPHRASE = "drawer-of-old-phones"
 PLUGIN_ON_PATH = re.compile(r"warning:\S* using pulumi-\S+ from \$PATH")
 # As the field's phones differ: how one becomes root, which init, a firewall or none. Each with all
 # that its kind implies.
-KINDS = {
-    phone: str(kinds.parse(words))
-    for phone, words in {
-        "phone-1": "sudo",
-        "phone-2": "doas",
-        "phone-3": "nura",
-        "phone-4": "sudo,firewall",
-    }.items()
+DEBIANS_KINDS = {
+    "phone-1": "sudo",
+    "phone-2": "doas",
+    "phone-3": "sudo-rs,systemd,firewall,apk",
+    "phone-4": "sudo,firewall",
 }
+# With the users' Docker and restic, which makes phone-3 a `nura`. They take long to build.
+NEWEST_KINDS = {
+    phone: str(kinds.parse(f"{words},docker-29")) for phone, words in DEBIANS_KINDS.items()
+}
+KINDS = DEBIANS_KINDS if os.environ.get("CLOUDLET_DEBIANS_DOCKER") else NEWEST_KINDS
 PHONES = tuple(KINDS)
 
 

@@ -8,6 +8,8 @@ from cloudlet.simulator import kinds
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.kinds import PhoneKind
 
+SYSTEM = ("sudo-rs", "systemd", "firewall", "apk")
+
 
 @pytest.mark.parametrize(
     ("text", "words"),
@@ -16,9 +18,10 @@ from cloudlet.simulator.kinds import PhoneKind
         ("firewall", ("sudo", "firewall")),
         ("firewall, doas", ("doas", "firewall")),
         ("firewall,sudo-rs", ("sudo-rs", "firewall")),
-        ("wrong-clock,nura", ("sudo-rs", "systemd", "firewall", "apk", "wrong-clock")),
-        ("stock", ("sudo-rs", "systemd", "firewall", "apk", "stock")),
-        ("alpine", ("sudo-rs", "systemd", "firewall", "apk", "alpine")),
+        ("wrong-clock,nura", (*SYSTEM, "wrong-clock", "docker-29")),
+        ("stock", (*SYSTEM, "stock", "docker-29")),
+        ("alpine", (*SYSTEM, "alpine", "docker-29")),
+        ("sudo-rs,systemd,firewall,apk", SYSTEM),
         ("docker-29", ("sudo", "docker-29")),
         ("slow,doas", ("doas", "slow")),
         ("wired", ("sudo", "systemd", "wired")),

@@ -226,6 +226,7 @@ def test_a_newer_docker_is_made_for_phones_that_have_it_only(
 
 def test_alpines_busybox_is_built_only_for_phones_that_have_it(monkeypatch, tmp_path) -> None:
     built = []
+    monkeypatch.setattr(newer_docker, "ensure", lambda *_: tmp_path / "programs")
     monkeypatch.setattr(alpine_busybox, "ensure", lambda *_: built.append(1) or tmp_path / "own")
     lab(Host(running(1), {LAB.network: LAB.subnet}), tmp_path).up(2)
     assert built == []

@@ -1,7 +1,5 @@
 """A manager and two workers without stacks. The worker with a firewall has the lab's registry."""
 
-import os
-
 from tests.support.lab import built_images, small_swarm
 from tests.support.lab.built_page import HOLDER
 from tests.support.lab.shared_lab import shared
@@ -9,9 +7,6 @@ from tests.support.lab.shared_lab import shared
 
 def deploy(lab):
     built_images.ensure_builder()
-    # Such a phone keeps its images in containerd's store.
-    for phone in os.environ.get("CLOUDLET_DOCKER_29", "").split():
-        lab.lab("replace", phone, "--kind", f"{lab.kinds[phone]},docker-29").ok()
     roles = {"phone-1": "manager", "phone-2": "worker", "phone-3": "worker"}
     small_swarm.configure(lab, roles, stacks=None, registry={"phone": HOLDER})
     lab.up().ok()

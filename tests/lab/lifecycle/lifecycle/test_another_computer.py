@@ -17,7 +17,7 @@ from cloudlet.simulator.topology import SimulatedLab as LabNames
 from cloudlet.simulator.virtual.phone import VirtualPhone
 from cloudlet.simulator.virtual.place import CABLE_PORT
 from components.remote import shell
-from tests.support.lab.harness import LOOPBACK, NAME, ROOT, Lab
+from tests.support.lab.harness import DEBIANS_KINDS, LOOPBACK, NAME, ROOT, Lab
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 
@@ -64,7 +64,7 @@ def test_the_computer_has_cgroup_v2_and_a_docker_newer_than_the_oldest(
     assert int(version.partition(".")[0]) > 20
 
 
-@pytest.mark.parametrize(("number", "words"), [(1, "sudo"), (2, "nura")])
+@pytest.mark.parametrize(("number", "words"), [(1, "sudo"), (2, DEBIANS_KINDS["phone-3"])])
 def test_a_phone_has_what_a_swarm_needs_and_limits_its_containers(
     computer: VirtualPhone, number: int, words: str
 ) -> None:

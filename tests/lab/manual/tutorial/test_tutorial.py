@@ -80,7 +80,7 @@ def visitor(lab, tmp_path_factory):
 @pytest.fixture(scope="module")
 def reader(lab, printed):
     """Has flashed the phone and described the lab, and runs the other steps."""
-    lab.lab("replace", PHONE, "--kind=stock,alpine,docker-29").ok()
+    lab.lab("replace", PHONE, "--kind=stock,alpine").ok()
     file = ROOT / f"Pulumi.{STACK}.yaml"
     made = Reader(lab)
     try:

@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 import pytest
 
 from components.names import certificates
-from tests.support.lab.harness import LOOPBACK, ROOT, Lab, own_configuration, wait_for
+from tests.support.lab.harness import KINDS, LOOPBACK, ROOT, Lab, own_configuration, wait_for
 from tests.support.lab.phones import snapshot
 from tests.support.lab.power import FAULTS
 from tests.support.lab.shared_lab import change_settings
@@ -111,7 +111,7 @@ def failed_up(lab):
 @pytest.fixture(scope="class")
 def own(lab, tmp_path_factory):
     """A blank postmarketOS phone beside the shared lab, with a file and a state of its own."""
-    lab.lab("up", "5", f"--kind={PHONE}=nura", f"--images-for={lab.config}").ok()
+    lab.lab("up", "5", f"--kind={PHONE}={KINDS['phone-3']}", f"--images-for={lab.config}").ok()
     made = Lab(tmp_path_factory.mktemp("Jürgen M stranger"))
     made.on(PHONE, OWNERS_SETTINGS + NEXUS_5)
     made.lab("air", PHONE, "add", WIFI, "--password", SECRETS["wifiPassword"]).ok()

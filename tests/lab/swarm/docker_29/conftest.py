@@ -4,7 +4,7 @@ from tests.support.lab import small_swarm
 from tests.support.lab.shared_lab import shared
 
 KINDS = {
-    phone: "alpine,docker-29" if role == "manager" else "sudo,firewall,docker-29"
+    phone: "alpine" if role == "manager" else "sudo,firewall,docker-29"
     for phone, role in small_swarm.USUAL.items()
 }
 
