@@ -3,7 +3,6 @@
 import threading
 from collections.abc import Collection, Sequence
 from dataclasses import replace
-from functools import partial
 from typing import Any, Unpack, cast, overload
 
 import pulumi
@@ -233,6 +232,4 @@ class Phone(pulumi.ComponentResource):
         script = programs.script(self.args)
         self._steps["programs"] = script.digest()
         opts = pulumi.ResourceOptions(parent=self, depends_on=[after])
-        step = Step(f"{self.name}-programs", phone=self.host, script=script, opts=opts)
-        step.stdout.apply(partial(programs.warn_of_battery, self.name, self.args))
-        return step
+        return Step(f"{self.name}-programs", phone=self.host, script=script, opts=opts)

@@ -172,7 +172,6 @@ def _battery(saved: Saved) -> Battery:
     programs = [one.programs or {} for one in DeployedCondition.all(saved)]
     return Battery.model_construct(
         ceiling=max((program.get("battery.ceiling", 100) for program in programs), default=100),
-        untried_switches=any("battery.untriedSwitches" in program for program in programs),
     )
 
 

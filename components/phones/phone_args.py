@@ -61,9 +61,10 @@ class PhoneArgs:
     after a failed handshake, and reserves memory and disk for SSH and Docker. ``None`` means the
     value of ``exchange_names``."""
     ceiling: int = Battery().ceiling
-    """The percentage at which the battery stops charging, if the kernel can do that."""
+    """The percentage at which the battery stops charging, if the phone has a switch that passes
+    its test; 100 means no limit. A value below 25 counts as 25."""
     untried_switches: bool = Battery().untried_switches
-    """Whether ``ceiling`` may use charger controls that are untested on real phones."""
+    """Ignored: each phone tests its switch."""
     drain_below: int = Battery().drain_below
     """The percentage of charge below which the phone is drained; 0 means never."""
     drain_above: int = Battery().drain_above

@@ -2,8 +2,6 @@
 
 from typing import Any
 
-import pulumi
-
 from . import battery
 from .phone_args import PhoneArgs
 from .step import Script
@@ -16,7 +14,6 @@ def script(args: PhoneArgs) -> Script:
         arguments=[str(args.ceiling), str(args.drain_below), str(args.drain_above)],
         programs=_enabled(args),
         variables={
-            "UNTRIED_SWITCHES": "yes" if args.untried_switches else "",
             "DNS_PORT": str(args.dns_port),
             "CLOSED_TO_TUNNELS": " ".join(sorted(args.closed_to_tunnels)),
         },
@@ -31,19 +28,10 @@ def settings(args: PhoneArgs) -> dict[str, Any]:
         "battery.ceiling": args.ceiling,
         "battery.drainBelow": args.drain_below,
         "battery.drainAbove": args.drain_above,
-        # Older states lack this key, and their plan must not name it as a change.
-        **({"battery.untriedSwitches": True} if args.untried_switches else {}),
+        # Older states lack these keys, and their plan must not name them as a change.
         **({"a name server on port 53": True} if args.dns_port else {}),
         **({"a tunnel": True} if args.closed_to_tunnels else {}),
     }
-
-
-def warn_of_battery(phone: str, args: PhoneArgs, printed: str | None) -> None:
-    """Warns if the step has ``printed`` that the phone cannot limit its charge."""
-    if battery.CHARGES_IN_FULL in (printed or ""):
-        pulumi.warn(battery.warning(phone))
-    elif battery.HAS_UNTRIED_SWITCH in (printed or ""):
-        pulumi.warn(battery.untried_warning(phone, used=args.untried_switches))
 
 
 def _enabled(args: PhoneArgs) -> list[str]:

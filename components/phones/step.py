@@ -5,7 +5,7 @@ which other admins' runs check. The Pulumi state has only the script's digest.
 """
 
 import hashlib
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any
 
@@ -76,7 +76,7 @@ class StepProvider(Provider):
         try:
             return UpdateResult(_run(_news))
         except UnreachableError as error:
-            if changed_keys(_olds, _news, self.updates) != ["digest"]:
+            if not _may_wait(_olds, _news, changed_keys(_olds, _news, self.updates)):
                 raise
             echo_once(postponed.message(error))
             return UpdateResult(dict(_olds))
@@ -97,6 +97,22 @@ class Step(Resource, module="cloudlet", name="Step"):
     ) -> None:
         inputs = {"phone": phone, "script": asdict(script), "digest": script.digest()}
         super().__init__(StepProvider(), name, {**inputs, "stdout": None}, opts)
+
+
+def _may_wait(olds: _Inputs, news: _Inputs, changed: Collection[str]) -> bool:
+    """Returns whether a phone that is off can get the change later: newer scripts, and the charge
+    limit, whose default comes with the release."""
+    return {*changed} <= {"digest", "script"} and (
+        _without_charge_limit(olds["script"]) == _without_charge_limit(news["script"])
+    )
+
+
+def _without_charge_limit(script: Mapping[str, Any]) -> object:
+    return (
+        script.get("arguments", [])[1:],
+        [name for name in script.get("programs", ()) if name != "limit_charging"],
+        {name: value for name, value in script.get("variables", {}).items() if value},
+    )
 
 
 def _run(props: _Inputs) -> dict[str, Any]:

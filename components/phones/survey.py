@@ -16,6 +16,8 @@ from components.remote.ssh import Host, PhoneError
 lazy from components.dynamic import echo_once
 lazy from components.dynamic.memo import cached, invalidate
 
+from .battery import ChargeLimit, parse_limit
+
 # A refresh reads all resources of a phone at almost the same time.
 CACHE_SECONDS = 20.0
 SURVEY_TIMEOUT_SECONDS = 45.0
@@ -101,8 +103,7 @@ class Survey:
     ``root``: the user becomes root without a password. ``firewall`` is ``None`` if no firewall
     drops traffic, or if ``root`` is false. ``clock_off`` is how many seconds the phone's clock is
     ahead of this computer's. ``facts`` has only those :data:`FACTS` that the phone reported.
-    ``battery_can_stop``: the kernel can stop charging before the battery is full.
-    ``battery_untried_switch``: the charger has an untested control, which is opt-in. ``repairs``
+    ``charge_limit`` is ``None`` without a battery. ``repairs``
     are the watchdog's restarts of Docker in the last day, with their time and reason; ``unreached``
     is what the watchdog keeps failing to reach. ``unproven_probes`` are the watchdog's probes that
     fail, and have never succeeded with this Docker. ``addresses`` are the phone's IPv4 addresses.
@@ -120,8 +121,7 @@ class Survey:
     battery_celsius: float | None
     # With `acme`: the certificate's expiry, its lifetime in seconds, and lego's last error.
     certificate: str = ""
-    battery_can_stop: bool = True
-    battery_untried_switch: bool = False
+    charge_limit: ChargeLimit | None = None
     repairs: tuple[tuple[int, str], ...] = ()
     unreached: str = ""
     unproven_probes: tuple[str, ...] = ()
@@ -213,8 +213,7 @@ def parse(text: str, *, asked_at: float, answered_at: float) -> Survey:
         free_memory_mb=_integer(reported.get("free_memory_mb", "")),
         battery_percent=_integer(reported.get("battery_percent", "")),
         battery_celsius=_tenths(reported.get("battery_decidegrees", "")),
-        battery_can_stop=reported.get("battery_can_stop") != "no",
-        battery_untried_switch=reported.get("battery_untried_switch") == "yes",
+        charge_limit=parse_limit(reported.get("charge_limit", "")),
         repairs=tuple(
             (at, reason)
             for key, reason in reported.items()

@@ -17,8 +17,6 @@ from .own_program import is_own_program
 Component = Literal["Phone", "Stack"]
 
 _OF_PHONE: Final = {
-    "cloudlet:battery.ceiling": "Phone(ceiling=…)",
-    "cloudlet:battery.untriedSwitches": "Phone.untried_switches",
     "cloudlet:cleanup": "Phone(cleanup=…)",
     "cloudlet:engine.registryMirror": "Phone.registry_mirror",
     "cloudlet:password": "Phone(password=…)",

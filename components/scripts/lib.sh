@@ -77,7 +77,6 @@ contains() {
 }
 
 . include/lib_init.sh
-. include/lib_battery.sh
 . include/lib_packages.sh
 
 # user_in_group USER GROUP

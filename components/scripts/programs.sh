@@ -3,9 +3,10 @@
 # shellcheck shell=sh
 . include/services.sh
 . include/nft.sh
+. include/charger.sh
 
-# keep NAME TEXT DESCRIPTION [ARGUMENTS]: writes or removes a program. Adds `NAME:` to $programs, or `NAME:restart`
-# if the program has changed.
+# keep NAME TEXT DESCRIPTION [ARGUMENTS [before-docker]]: writes or removes a program. Adds `NAME:` to $programs, or
+# `NAME:restart` if the program has changed.
 keep() {
 	local how=''
 	if [ -z "$2" ]; then
@@ -15,7 +16,7 @@ keep() {
 	if put_file "$CLOUDLET_DIR/$1" 755 "$2"; then
 		how=restart
 	fi
-	if put_service "$1" "$3" "/bin/sh $CLOUDLET_DIR/$1 ${4-}"; then
+	if put_service "$1" "$3" "/bin/sh $CLOUDLET_DIR/$1 ${4-}" "${5-}"; then
 		how=restart
 	fi
 	programs="$programs $1:$how"
@@ -43,7 +44,12 @@ main() {
 	if [ -z "${KEEP_RESERVES-}" ]; then
 		rm -rf "$(reserve_folder)"
 	fi
-	keep limit-charging "${LIMIT_CHARGING-}" "Stops charging the battery at $1 percent" "$1${UNTRIED_SWITCHES:+ untried}"
+	if [ -n "${LIMIT_CHARGING-}" ] && can_limit_charging; then
+		# After a crash, the charger may still be off, and Docker may wait long for the wifi.
+		keep limit-charging "$LIMIT_CHARGING" "Stops charging the battery at $1 percent" "$1" before-docker
+	else
+		remove_charge_limit
+	fi
 	keep drain-phones "${DRAIN_PHONES-}" "Moves services away from phones that are hot or nearly empty" "$2 $3"
 	if [ -n "${SHARE_DNS_PORT-}" ]; then
 		need_nft
@@ -60,13 +66,6 @@ main() {
 	for program in $programs; do
 		start_service "${program%:*}" "${program#*:}"
 	done
-	if [ "$1" -lt 100 ] && grep -qsx Battery /sys/class/power_supply/*/type && ! can_stop_charging; then
-		if has_untried_switch; then
-			echo "has an untried switch"
-		else
-			echo "charges in full"
-		fi
-	fi
 }
 
 main "$@"

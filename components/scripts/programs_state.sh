@@ -3,12 +3,15 @@
 # shellcheck shell=sh
 . include/services.sh
 . include/faults.sh
+. include/charger.sh
 
 main() {
 	local program name
 	for program in "$@"; do
 		name=${program%=*}
-		if [ ! -s "$CLOUDLET_DIR/$name" ]; then
+		if [ "$name" = limit-charging ] && ! can_limit_charging; then
+			continue
+		elif [ ! -s "$CLOUDLET_DIR/$name" ]; then
 			file_fault "$CLOUDLET_DIR/$name"
 		elif [ "$(sha256sum <"$CLOUDLET_DIR/$name" | cut -d ' ' -f 1)" != "${program#*=}" ]; then
 			echo "somebody changed $CLOUDLET_DIR/$name"

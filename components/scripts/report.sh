@@ -49,6 +49,7 @@ facts() {
 	ip -o -4 address show | awk '$2 !~ /^(lo|docker|veth)/ { print $2, $4 }' | show addresses
 	bounded 8 nmcli -t -f IN-USE,FREQ,RATE device wifi list --rescan no | sed -n 's/^\*://p' | show 'wifi band'
 	printf '%s\n' /sys/class/power_supply/* | sed 's#.*/##' | show 'power supplies'
+	cut -d ' ' -f 1-3 "$CLOUDLET_DIR/limit-charging.proof" | show 'charge switch'
 	nft list tables | show 'firewall tables'
 	nft list chain inet filter input | tr -d '\t' | grep -E 'accept|drop|reject' | sed 's/^/firewall rule: /'
 	programs

@@ -2,6 +2,7 @@
 # three are yes or no, as contact.sh found them. Undoes what cloudlet and the swarm changed on the phone.
 # Removes images and volumes only if the owner asked for it.
 # shellcheck shell=sh
+. include/charger.sh
 . include/engine_files.sh
 . include/graphical_interface.sh
 . include/services.sh
@@ -128,7 +129,8 @@ main() {
 		echo "the phone is now $(cat "$CLOUDLET_DIR/name"), so it stays as it is"
 		return
 	fi
-	for program in watchdog exchange-names limit-charging drain-phones keep-reserves share-dns-port confine-tunnels run-jobs; do
+	remove_charge_limit
+	for program in watchdog exchange-names drain-phones keep-reserves share-dns-port confine-tunnels run-jobs; do
 		remove_program "$program"
 	done
 	remove_dns_rules

@@ -17,7 +17,7 @@ try_switch() {
 	echo "wrote $2 into $switch, read $(cat "$switch"); status: $(cat "${switch%/*}/status" 2>/dev/null)"
 }
 
-# Only the kernel's usual switches: nobody knows whether a charger's own switch turns on again.
+# Only the kernel's usual switches. limit_charging.sh tests a charger's own switch, with its safeguards.
 charge() {
 	local supply
 	for supply in /sys/class/power_supply/*; do

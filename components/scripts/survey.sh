@@ -2,6 +2,7 @@
 # nothing and never fails: it leaves out what it cannot read. Only root can read the firewall.
 # SECONDS_FOR_ONE, in a line before this text, limits how long Docker and NetworkManager may take.
 # shellcheck shell=sh
+. include/charger.sh
 . include/engine_files.sh
 
 SECONDS_FOR_ONE=${SECONDS_FOR_ONE:-8}
@@ -45,21 +46,23 @@ machine() {
 		/^MemAvailable:/ { printf "free_memory_mb=%d\n", $2 / 1024 }' /proc/meminfo
 }
 
+charge_limit() {
+	if ! find_switch; then
+		echo 100 no-switch
+	elif ! charge_state; then
+		echo 100 off
+	fi
+}
+
 battery() {
-	local supply
-	for supply in /sys/class/power_supply/*; do
-		if [ "$(first_line "$supply/type")" = Battery ]; then
-			printf 'battery_percent=%s\n' "$(first_line "$supply/capacity")"
-			if [ -r "$supply/temp" ]; then
-				printf 'battery_decidegrees=%s\n' "$(first_line "$supply/temp")"
-			fi
-			printf 'battery_can_stop=%s\n' "$(yes_or_no can_stop_charging)"
-			if has_untried_switch; then
-				echo battery_untried_switch=yes
-			fi
-			return
-		fi
-	done
+	local value
+	read_battery type || return 0
+	read_battery capacity || true
+	printf 'battery_percent=%s\n' "$value"
+	if read_battery temp; then
+		printf 'battery_decidegrees=%s\n' "$value"
+	fi
+	printf 'charge_limit=%s\n' "$(charge_limit)"
 }
 
 disk() {

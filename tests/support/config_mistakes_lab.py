@@ -351,8 +351,8 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     "ceiling as a fraction": (
         {"battery": {"ceiling": 0.8}},
         "battery.ceiling: must be a whole number. It is the percentage at which phones stop "
-        "charging, if their kernel can do that; with 80, batteries on the charger age more slowly. "
-        "The default is 100",
+        "charging, if they have a switch that passes its test; 100 switches this off. "
+        "The default is 80",
     ),
     "fraction for whole number": (
         {"engine": {"logMaxFiles": 1.5}},

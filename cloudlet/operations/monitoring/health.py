@@ -28,6 +28,7 @@ from components.storage.backups.backup_lineage import Comparison
 from components.storage.failover.standby import Protected
 
 from . import (
+    charge_limits,
     folder_notes,
     https_status,
     job_problems,
@@ -317,7 +318,6 @@ def problems(seen: HealthReport) -> list[Problem]:
 
 def notes(seen: HealthReport) -> list[str]:
     """Returns notes about conditions that are worth knowing, but may be intended."""
-    limits = seen.lab.configured.battery
     unmanaged = foreign.services(seen.running or running.NOTHING, seen.recorded)
     stopped = {
         service.stack
@@ -335,7 +335,7 @@ def notes(seen: HealthReport) -> list[str]:
         ),
         *one_off_place.notes(seen.running or running.NOTHING),
         *foreign.note(service.name for service in unmanaged),
-        *phone_problems.batteries(limits.ceiling, seen.cluster, untried=limits.untried_switches),
+        *charge_limits.notes(seen.lab.configured.battery.ceiling, seen.cluster.surveys),
         *phone_problems.unproven_probes(seen.cluster),
         *(comparison.message() for comparison in seen.compared if not comparison.newer),
         *foreign.old_fillers(seen.running or running.NOTHING, seen.recorded),

@@ -116,6 +116,7 @@ def _phone(seen: HealthReport, name: str, role: str, state: str, address: str) -
         "freeMemoryMB": survey and survey.free_memory_mb,
         "freeDiskMB": survey and survey.free_disk_mb,
         "batteryPercent": survey and survey.battery_percent,
+        "batteryLimit": survey and survey.charge_limit and survey.charge_limit.enforced,
         "batteryCelsius": survey and survey.battery_celsius,
         "wifi": survey and survey.wifi and survey.wifi.ssid,
         "wifiSignalPercent": survey and survey.wifi and survey.wifi.signal,

@@ -9,7 +9,6 @@ from components.config.lab import PhoneConfig
 from components.dial import MAJORITY_LOST, QUORUM_NEXT_STEPS
 from components.images.registry_place import unreachable_hint
 from components.members import addresses
-from components.phones import battery
 from components.phones.survey import Survey
 from components.project.hints import hint
 from components.project.program_terms import lab_source, phone_setting
@@ -123,19 +122,6 @@ def _of_member(phone: PhoneConfig, seen: Survey | PhoneError, node: SwarmNode | 
             f"{phone.availability}; {repair} changes it"
         )
     return ""
-
-
-def batteries(ceiling: int, cluster: ClusterStatus, *, untried: bool = False) -> list[str]:
-    """Returns a warning for each phone that may not stop charging at ``ceiling`` percent."""
-    if ceiling == battery.FULL:
-        return []
-    return [
-        battery.untried_warning(name, used=untried)
-        if seen.battery_untried_switch
-        else battery.warning(name)
-        for name, seen in cluster.surveys.items()
-        if not seen.battery_can_stop
-    ]
 
 
 def unproven_probes(cluster: ClusterStatus) -> list[str]:

@@ -17,8 +17,8 @@ from components.remote.ssh import Host, PhoneError
 SCRIPT = "self_test.sh"
 MEGABYTES = 2
 NOT_TRIED = (
-    "Not tried, because they may do harm: the chargers' untried switches, `docker swarm ca "
-    "--rotate`. They need a person: flashing, USB hubs and adapters, sleep by a magnet, browsers."
+    "Not tried, because they may do harm: `docker swarm ca --rotate`. "
+    "They need a person: flashing, USB hubs and adapters, sleep by a magnet, browsers."
 )
 
 

@@ -151,7 +151,7 @@ class Configuration(Written):
     )
     battery: Battery = Field(
         default_factory=Battery,
-        description="how the phones charge, and when one is drained, as in {ceiling: 80}",
+        description="how the phones charge, and when one is drained, as in {ceiling: 70}",
     )
     registry: WrittenRegistry | None = Field(
         default=None,

@@ -192,14 +192,12 @@ class Battery(Written):
     """The setting ``battery``: the charge limit, and thresholds for draining a phone's node."""
 
     ceiling: Annotated[int, fields.within(ranges.CEILING)] = Field(
-        default=100,
-        description="the percentage at which phones stop charging, if their kernel can do that; "
-        "with 80, batteries on the charger age more slowly",
+        default=80,
+        description="the percentage at which phones stop charging, if they have a switch that "
+        "passes its test; 100 switches this off",
     )
     untried_switches: bool = Field(
-        default=False,
-        description="whether the ceiling may also use the charger's switch of a Nexus 5, or of a "
-        "phone with a Snapdragon 845 or 670; nobody has tried these switches on a real phone",
+        default=False, description="is ignored, because each phone tests its switch"
     )
     drain_below: Annotated[int, fields.within(ranges.DRAIN_BELOW)] = Field(
         default=10,

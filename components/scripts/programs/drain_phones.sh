@@ -8,7 +8,7 @@
 # minute who does. Phones hear of each other through Docker, which passes small entries on to all phones.
 set +e
 . include/dockerd.sh
-. include/power_supply.sh
+. include/charger.sh
 
 # A drained phone comes back when it is so much better than at the limit.
 BACK_PERCENT=20
@@ -30,28 +30,16 @@ is_leader=no
 labelled=''
 known_times=''
 
-# figure FILE: the number in the battery's FILE, or nothing
-figure() {
-	local battery value
-	for battery in /sys/class/power_supply/*; do
-		if has_value "$battery/type" Battery; then
-			read_value "$battery/$1"
-			echo "$value"
-			return
-		fi
-	done
-}
-
 # look_at_battery PERCENT DEGREES: sets $need. Some phones always report the same low charge, and run well. So a low
 # charge counts only if it has fallen.
 look_at_battery() {
 	local below="$1"
 	local above="$2"
-	local charge tenths
-	charge=$(figure capacity)
-	charge=${charge:-100}
-	tenths=$(figure temp)
-	tenths=${tenths:-0}
+	local charge tenths value
+	read_battery capacity
+	charge=${value:-100}
+	read_battery temp
+	tenths=${value:-0}
 	if [ "$charge" -gt "$highest_charge" ]; then
 		highest_charge=$charge
 	fi
@@ -242,6 +230,7 @@ main() {
 		# The pause comes first, because a phone that has just started is busy. Unlike sleep, wait lets a trap run at once.
 		sleep 60 &
 		wait $!
+		allow_charging_after_kill
 		look_at_battery "$1" "$2"
 		if [ "$need" != none ]; then
 			reports_left=$REPORTS

@@ -9,7 +9,12 @@ from tests.support.phone_samples import phone_args
 
 HOST = phone_args("one").host
 PATH = "/run/cloudlet-steps/engine-new.sh"
-PROGRAMS = {"phone": HOST.to_inputs(), "script": {"name": "programs.sh"}, "digest": "old"}
+SCRIPT = {
+    "arguments": ["100", "10", "55"],
+    "programs": ["watchdog"],
+    "variables": {"UNTRIED_SWITCHES": "", "DNS_PORT": "0"},
+}
+PROGRAMS = {"phone": HOST.to_inputs(), "script": SCRIPT, "digest": "old"}
 
 
 def off(*_):
@@ -50,8 +55,24 @@ def test_newer_programs_wait_for_their_phone_and_new_settings_do_not(monkeypatch
     newer = PROGRAMS | {"digest": "new"}
     assert step.StepProvider().update("one", PROGRAMS, newer).outs == PROGRAMS
     assert "gets this release's setup steps at the next" in capsys.readouterr().out
-    with pytest.raises(UnreachableError):
-        step.StepProvider().update("one", PROGRAMS, newer | {"script": {"arguments": ["80"]}})
+    for change in (
+        {"arguments": ["100", "20", "55"]},
+        {"programs": []},
+        {"variables": {"DNS_PORT": "20053"}},
+    ):
+        with pytest.raises(UnreachableError):
+            step.StepProvider().update("one", PROGRAMS, newer | {"script": SCRIPT | change})
+
+
+def test_a_new_charge_limit_waits_for_its_phone(monkeypatch):
+    monkeypatch.setattr(step, "_run", off)
+    limited = {
+        "arguments": ["80", "10", "55"],
+        "programs": ["watchdog", "limit_charging"],
+        "variables": {"DNS_PORT": "0"},
+    }
+    newer = PROGRAMS | {"digest": "new", "script": limited}
+    assert step.StepProvider().update("one", PROGRAMS, newer).outs == PROGRAMS
 
 
 def test_a_phone_with_a_different_host_key_is_left_to_the_error_of_its_step(monkeypatch):

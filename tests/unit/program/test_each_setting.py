@@ -157,7 +157,7 @@ CHANGES = {
     "engine.exchangeNames": Change(False, PROGRAMS),
     "engine.watchdog": Change(False, PROGRAMS),
     "battery.ceiling": Change(61, PROGRAMS),
-    "battery.untriedSwitches": Change(True, PROGRAMS),
+    "battery.untriedSwitches": Change(True, ""),
     "battery.drainBelow": Change(21, PROGRAMS),
     "battery.drainAbove": Change(61, PROGRAMS),
     "registry.phone": Change("b", f"registry {DAEMON}", REGISTRY | MANAGERS),

@@ -16,13 +16,12 @@ from components import compose
 from components.images.versions.image_lock import Locked
 from components.members.docker_host import provider
 from components.phone import Phone
-from components.phones import battery
 from components.placement.pipeline import Ingress, place
 from components.services.specs.fingerprints import fingerprint, spec_digest
 from components.stack import Stack, StackArgs, in_dependency_order
 from components.swarm import Member, Swarm, SwarmArgs
 from tests.support.phone_samples import PASSWORD, SETTINGS, WIFI_PASSWORD, phone_args
-from tests.support.recorder import ANSWERS, HOST_KEY, Recorder, run
+from tests.support.recorder import HOST_KEY, Recorder, run
 
 DATABASE_PASSWORD = "database-pass"
 LOCKED = Locked(digest=f"sha256:{'1' * 64}", platforms=("linux/arm64",))
@@ -109,15 +108,10 @@ def test_docker_starts_when_the_kernel_is_known_to_do_and_before_the_wifi_is_joi
     assert [name for name in names if name in steps] == steps
 
 
-def test_a_phone_that_cannot_stop_charging_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
-    warnings: list[str] = []
-    monkeypatch.setattr(pulumi, "warn", warnings.append)
-    monkeypatch.setitem(ANSWERS, "Step", {"stdout": f"started\n{battery.CHARGES_IN_FULL}\n"})
-    made, _ = run(lambda: Phone("one", replace(phone_args("one"), ceiling=80)))
+def test_a_phone_limits_its_charge_by_default(made: Recorder) -> None:
     script = made.one("one-programs").inputs["script"]
     assert "limit_charging" in script["programs"]
     assert script["arguments"][0] == "80"
-    assert warnings == [battery.warning("one")]
 
 
 def test_without_wifi_in_the_configuration_wifi_is_left_alone() -> None:

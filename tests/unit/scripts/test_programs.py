@@ -10,9 +10,8 @@ import sys
 
 import pytest
 
-from components.phones.battery import CHARGES_IN_FULL
 from components.remote import shell
-from tests.support.fake_phone import DAEMON_JSON, ONE_ROUND, FakePhone, calling, wait_for
+from tests.support.fake_phone import DAEMON_JSON, FakePhone, calling, wait_for
 
 PROGRAM = shell.program("exchange_names.sh")
 WATCHDOG = shell.program("watchdog.sh")
@@ -293,6 +292,13 @@ TEXTS = {
 }
 
 
+@pytest.fixture
+def _switch(phone: FakePhone) -> None:
+    phone.write(f"{BATTERY}/type", "Battery\n")
+    phone.write(f"{BATTERY}/charge_control_end_threshold", "100\n")
+
+
+@pytest.mark.usefixtures("_switch")
 @pytest.mark.parametrize("init", ["openrc", "systemd"])
 def test_the_programs_are_there_as_written_run_at_boot_and_go_again(
     phone: FakePhone, init: str
@@ -313,6 +319,7 @@ def test_the_programs_are_there_as_written_run_at_boot_and_go_again(
     assert phone.files() == before
 
 
+@pytest.mark.usefixtures("_switch")
 def test_a_phone_that_leaves_the_lab_keeps_no_program(phone: FakePhone) -> None:
     before = phone.files()
     phone.program("nft", "exit 1\n")
@@ -321,68 +328,13 @@ def test_a_phone_that_leaves_the_lab_keeps_no_program(phone: FakePhone) -> None:
     assert phone.files() == before
 
 
-@pytest.mark.parametrize(
-    ("file", "text", "said"),
-    [
-        ("charge_control_end_threshold", "100", ""),
-        ("charge_behaviour", "[auto] inhibit-charge", ""),
-        ("charge_behaviour", "[auto] force-discharge", f"{CHARGES_IN_FULL}\n"),
-    ],
-)
-def test_a_phone_whose_kernel_cannot_stop_charging_says_so(
-    phone: FakePhone, file: str, text: str, said: str
-) -> None:
-    phone.write(f"{BATTERY}/type", "Battery\n")
-    phone.write(f"{BATTERY}/{file}", f"{text}\n")
-    printed = phone.succeeds("programs.sh", "80", "0", "100", LIMIT_CHARGING=CHARGING)
-    assert printed == f"started cloudlet-limit-charging\n{said}"
-
-
+@pytest.mark.usefixtures("_switch")
 def test_a_new_ceiling_restarts_only_the_program_for_charging(phone: FakePhone) -> None:
     phone.succeeds("programs.sh", "80", "10", "55", **TEXTS)
     assert (
         phone.succeeds("programs.sh", "70", "10", "55", **TEXTS)
         == "started cloudlet-limit-charging\n"
     )
-
-
-def charge(phone: FakePhone, percent: int) -> None:
-    """One look of the program at the battery, with a ceiling of 80 percent."""
-    phone.write(f"{BATTERY}/type", "Battery\n")
-    phone.write(f"{BATTERY}/capacity", f"{percent}\n")
-    done = phone.sh(ONE_ROUND + phone.text(CHARGING), "80")
-    assert done.returncode == 0, done.stderr
-
-
-def test_a_kernel_that_knows_a_limit_is_given_it(phone: FakePhone) -> None:
-    phone.write(f"{BATTERY}/charge_control_end_threshold", "100\n")
-    charge(phone, 60)
-    assert phone.read(f"{BATTERY}/charge_control_end_threshold") == "80\n"
-
-
-def test_other_kernels_are_asked_to_stop_at_the_ceiling_and_to_go_on_well_below(
-    phone: FakePhone,
-) -> None:
-    stop, go = "inhibit-charge\n", "auto\n"
-    phone.write(f"{BATTERY}/charge_behaviour", "[auto] inhibit-charge force-discharge\n")
-    charge(phone, 79)
-    assert phone.read(f"{BATTERY}/charge_behaviour").startswith("[auto]")
-    charge(phone, 80)
-    assert phone.read(f"{BATTERY}/charge_behaviour") == stop
-    # As the kernel would show it.
-    phone.write(f"{BATTERY}/charge_behaviour", "auto [inhibit-charge] force-discharge\n")
-    charge(phone, 76)
-    assert "[inhibit-charge]" in phone.read(f"{BATTERY}/charge_behaviour")
-    charge(phone, 75)
-    assert phone.read(f"{BATTERY}/charge_behaviour") == go
-
-
-def test_a_kernel_without_a_charge_limit_is_left_alone(phone: FakePhone) -> None:
-    before = phone.files()
-    charge(phone, 90)
-    changed = phone.files()
-    del changed[f"root/{BATTERY}/capacity"], changed[f"root/{BATTERY}/type"]
-    assert changed == before
 
 
 # As openrc-run after it has missed its child's end: it waits on a pipe of its own.

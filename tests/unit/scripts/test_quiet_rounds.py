@@ -110,7 +110,20 @@ def test_a_look_at_a_charging_battery_starts_nothing(
 ) -> None:
     for name, value in (("type", "Battery"), ("capacity", "60"), (file, text)):
         phone.write(f"{BATTERY}/{name}", f"{value}\n")
+    for folder in ("run", "var/lib/cloudlet"):
+        phone.write(f"{folder}/other", "")
     assert started_by_loop(phone, shell.program("limit_charging.sh"), "main 80") == {}
+
+
+def test_a_look_at_a_stopped_charger_starts_nothing(phone: FakePhone) -> None:
+    for name, value in (("type", "Battery"), ("capacity", "85"), ("status", "Discharging")):
+        phone.write(f"{BATTERY}/{name}", f"{value}\n")
+    phone.write(switch := f"{BATTERY}/../pm660-charger/status", "Charging\n")
+    phone.write("run/other", "")
+    phone.write("proc/sys/kernel/osrelease", "7.1\n")
+    phone.write("var/lib/cloudlet/limit-charging.proof", "proven 0 none unknown 7.1\n")
+    assert started_by_loop(phone, shell.program("limit_charging.sh"), "main 80") == {}
+    assert phone.read(switch) == "0\n"
 
 
 def test_a_minute_with_whole_reserves_only_looks_for_restarted_daemons(phone: FakePhone) -> None:

@@ -64,10 +64,12 @@ mkdir -p /etc/docker && echo '{{"labels": ["owner=ada"]}}' >/etc/docker/daemon.j
 nft 'add rule inet filter input {OWNERS_RULE}'
 """
 SWITCH = "/sys/class/power_supply/bq24190-charger/charge_type"
-# Reading a folder fails, as reading this phone's `temp` does.
+# Reading a folder fails, as reading this phone's `temp` does. Its switch has passed the test.
 NEXUS_5 = f"""
 cd /sys/class/power_supply && mv battery/temp /var/tmp && mkdir battery/temp bq24190-charger
 echo USB >bq24190-charger/type && echo Fast >{SWITCH}
+mkdir -p /var/lib/cloudlet
+echo "proven 0 none - $(uname -r)" >/var/lib/cloudlet/limit-charging.proof
 """
 # The link makes the kernel refuse the equal one that the check tries. Without --make-private, the
 # simulator would write the real memory into this file.
@@ -121,7 +123,6 @@ def own(lab, tmp_path_factory):
         wifi={"ssid": WIFI, "forget": [OTHER_WIFI]},
         stacks={"app": {"file": str(made.folder / "app.yml")}},
         logins={"ghcr.io": {"username": "ada"}},
-        battery={"ceiling": 80, "untriedSwitches": True},
         secrets=None,
     )
     set_secrets(made, SECRETS | {"password": WRONG_PASSWORD, "wifiPassword": WRONG_WIFI_PASSWORD})
@@ -227,10 +228,10 @@ class TestAStrangersFirstPhone:
         printed = own.on(PHONE, f"docker run --rm busybox:1 wget -qO- -T 5 {mirror}/v2/ 2>&1")
         assert printed.strip().endswith("{}")
 
-    def test_up_ends_well_and_the_untried_switch_stops_charging_and_is_marked(self, own):
+    def test_up_ends_well_and_the_switch_stops_charging(self, own):
         (own.folder / "app.yml").write_text(FIXED_APP)
-        for done in (own.up(), own.operations("status")):
-            assert f"{PHONE} stops charging with a switch that nobody has tried" in done.ok().output
+        own.up().ok()
+        assert f"{PHONE}: charging stops at 80 %" in own.operations("status").ok().output
         assert own.on(PHONE, f"cat {SWITCH}") == "N/A\n"
 
     def test_the_report_names_a_phone_that_is_off(self, own, reports):

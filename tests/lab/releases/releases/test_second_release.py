@@ -51,6 +51,8 @@ def test_an_upgrade_replaces_the_programs_and_keeps_the_tasks_and_the_address(la
         battery={"ceiling": 80},
         backup={"every": "6h"},
     )
+    for phone in MANAGERS:
+        lab.on(phone, "echo 100 >/sys/class/power_supply/battery/charge_control_end_threshold")
     with released.at_work(code):
         lab.pulumi("config", "set", "--secret", "cloudlet:backupPassword", "a-second-drawer").ok()
         lab.up().ok()

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from cloudlet.operations.monitoring import status
-from cloudlet.operations.monitoring.phone_problems import batteries, problems, unproven_probes
+from cloudlet.operations.monitoring.phone_problems import problems, unproven_probes
 from cloudlet.operations.monitoring.status import ClusterStatus, collect
 from cloudlet.operations.monitoring.status_table import COLUMNS, rows
 from cloudlet.operations.nodes import SwarmNode, parse
@@ -83,17 +83,6 @@ def test_a_phone_without_battery_and_wifi_has_dashes_there() -> None:
     assert (shown["battery"], shown["temperature"], shown["wifi signal"]) == ("-", "-", "-")
 
 
-def test_a_phone_that_cannot_stop_charging_is_reported_if_it_should() -> None:
-    there = {
-        f"phone-{number}": seen(f"phone-{number}", battery_can_stop=can)
-        for number, can in enumerate((True, False), start=1)
-    }
-    what = ClusterStatus(phones=there, nodes=(), no_nodes="")
-    assert batteries(100, what) == []
-    (line,) = batteries(80, what)
-    assert line.startswith("phone-2 charges its battery in full")
-
-
 def test_a_probe_that_cannot_work_is_named_with_its_phone_and_docker() -> None:
     blind = seen("phone-2", unproven_probes=("names",), facts={"docker_version": "30.0.1"})
     what = ClusterStatus(
@@ -102,13 +91,6 @@ def test_a_probe_that_cannot_work_is_named_with_its_phone_and_docker() -> None:
     (line,) = unproven_probes(what)
     assert line.startswith("phone-2: the watchdog cannot check the names of services")
     assert "Docker 30.0.1" in line
-
-
-def test_an_untried_switch_is_offered_and_marked_while_it_is_used() -> None:
-    nexus = seen("phone-1", battery_can_stop=False, battery_untried_switch=True)
-    what = ClusterStatus(phones={"phone-1": nexus}, nodes=(), no_nodes="")
-    assert "add untriedSwitches: true" in batteries(80, what)[0]
-    assert "stops charging with a switch that nobody" in batteries(80, what, untried=True)[0]
 
 
 def test_docker_that_does_not_run_stands_where_its_version_would() -> None:
