@@ -104,6 +104,24 @@ jobs:
           .venv/bin/pip install --upgrade pulumi
           .venv/bin/python -m pytest tests/unit/dynamic tests/unit/library tests/unit/program
 
+  outdated:
+    if: vars.CLOUDLET_DEVELOPMENT == 'true'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@6d4fd22b20465ccc0f7354476588e8df7c9ca0e0 # v7.1.0
+        with:
+          python-version: "3.15"
+      - name: Report pinned images and a postmarketOS release that have fallen behind
+        run: |
+          make ready-packages
+          .venv/bin/python -m tools.outdated
+
   mutation:
     if: vars.CLOUDLET_DEVELOPMENT == 'true'
     runs-on: ubuntu-24.04
