@@ -3,6 +3,7 @@
 They are outside the folder ``images``, where any change makes every lab push all its images again.
 """
 
+import re
 import shutil
 from contextlib import suppress
 from pathlib import Path
@@ -12,14 +13,16 @@ from cloudlet.simulator.images.catalogue import HERE, DebianImage
 from cloudlet.simulator.system import STATE
 from components.base import user_files
 
-_MINIFLUX = "miniflux/miniflux:2.3.5"
+_MINIFLUX = re.compile(r"miniflux/miniflux:(\w[\w.-]*)")
 _OLD_VOLUME = "/var/lib/postgresql/data"
 
 
-def miniflux() -> tuple[DebianImage, DebianImage]:
+def miniflux(tag: str = "latest") -> tuple[DebianImage, DebianImage]:
     """Returns the locally built substitutes for the images of Miniflux and of its database."""
     return (
-        DebianImage(reference=f"docker.io/{_MINIFLUX}", folder=HERE.parent / "miniflux"),
+        DebianImage(
+            reference=f"docker.io/miniflux/miniflux:{tag}", folder=HERE.parent / "miniflux"
+        ),
         DebianImage(reference="docker.io/library/postgres:18-alpine", folder=_postgres_18()),
     )
 
@@ -43,6 +46,8 @@ def needed_by(lab_file: Path, project: Path) -> tuple[DebianImage, ...]:
     with suppress(OSError, ValueError, LookupError, TypeError, AttributeError):
         stacks: dict[str, Any] = user_files.read_yaml(lab_file)["config"]["cloudlet:stacks"]
         files = (project / str(stack.get("compose")) / "compose.yaml" for stack in stacks.values())
-        if any(file.is_file() and _MINIFLUX in user_files.read_text(file) for file in files):
-            return miniflux()
+        # An application keeps the tag with which it was added.
+        for file in filter(Path.is_file, files):
+            if named := _MINIFLUX.search(user_files.read_text(file)):
+                return miniflux(named[1])
     return ()

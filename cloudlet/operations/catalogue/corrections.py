@@ -161,7 +161,7 @@ _UNSAFE_GITEA = re.compile(
     r"(-[\w.-]+)?(?:@sha256:[0-9a-f]+)?"
 )
 # The version of the built-in template.
-_SAFE_GITEA = "28.4.0"
+_SAFE_GITEA = "28.5.0"
 
 
 def with_safe_images(files: Mapping[str, str]) -> dict[str, str]:

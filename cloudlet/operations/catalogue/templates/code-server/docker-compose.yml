@@ -2,7 +2,7 @@
 # It has one password and no sign-up. Whoever knows the password has a shell in this container.
 services:
   code-server:
-    image: codercom/code-server:4.146.0
+    image: codercom/code-server:4.151.0
     restart: unless-stopped
     environment:
       PASSWORD: ${PASSWORD}

@@ -2,7 +2,7 @@
 # The sign-up is closed. The admin adds users under Site Administration.
 services:
   gitea:
-    image: gitea/gitea:28.4.0
+    image: gitea/gitea:28.5.0
     restart: unless-stopped
     environment:
       GITEA__database__DB_TYPE: sqlite3

@@ -2,7 +2,7 @@
 # Miniflux has no sign-up. The admin adds users under Settings, Users.
 services:
   miniflux:
-    image: miniflux/miniflux:2.3.5
+    image: miniflux/miniflux:2.3.7
     restart: unless-stopped
     depends_on:
       db: {condition: service_healthy}

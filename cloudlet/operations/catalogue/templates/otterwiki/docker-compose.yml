@@ -2,7 +2,7 @@
 # The sign-up is closed, and only users read and write. The admin changes both under Settings.
 services:
   otterwiki:
-    image: redimp/otterwiki:2.27.0
+    image: redimp/otterwiki:2.29.0
     restart: unless-stopped
     environment:
       DISABLE_REGISTRATION: "true"
