@@ -1,3 +1,5 @@
+# Write POSTGRES_TAG=17-alpine into .env before the first deployment. The default gets no more security
+# fixes, and is only for existing databases: PostgreSQL cannot read another major version's data.
 x-database: &database {PGHOST: db, PGUSER: postgres, PGPASSWORD: "${GUESTBOOK_PASSWORD:?}"}
 x-app: &app
   image: guestbook
@@ -25,7 +27,7 @@ services:
     command: python tasks.py migrate
     depends_on: {db: {condition: service_healthy}}
   dump:
-    image: postgres:14-alpine
+    image: postgres:${POSTGRES_TAG:-14-alpine}
     # A failed run must not replace the last good dump.
     entrypoint: sh -c 'pg_dump -f /dumps/new && sync && mv /dumps/new /dumps/latest.sql'
     environment: *database
@@ -33,7 +35,7 @@ services:
     volumes: ["dumps:/dumps"]
     x-cloudlet-schedule: {cron: "30 3 * * *", timeout: 30m}
   db:
-    image: postgres:14-alpine
+    image: postgres:${POSTGRES_TAG:-14-alpine}
     environment: {POSTGRES_PASSWORD: "${GUESTBOOK_PASSWORD:?}"}
     volumes: ["data:/var/lib/postgresql/data"]
     healthcheck: {test: pg_isready -h 127.0.0.1, interval: 15s, start_period: 2m}
