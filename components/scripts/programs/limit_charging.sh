@@ -18,7 +18,8 @@ NOISE_PERCENT=5
 # Below this voltage, a cell is nearly empty, whatever its gauge says. A figure below the second one is no voltage.
 EMPTY_MICROVOLTS=3500000
 LOWEST_MICROVOLTS=2000000
-# On battery, a gauge that shows the same charge for so many minutes is stuck. Without a voltage, that is the only sign.
+# On battery, a gauge that shows the same charge for so many minutes is stuck. That is the only sign if the voltage is
+# missing, or stuck too.
 STUCK_MINUTES=720
 STUCK_MINUTES_WITHOUT_VOLTAGE=60
 TEST_STOP_SECONDS=30
@@ -36,6 +37,8 @@ risk=none
 charge=''
 last_charge=''
 same_minutes=0
+# The voltage when those minutes began.
+first_voltage=''
 # A charge that the gauge has shown wrongly. It counts as unknown until it changes.
 wrong_charge=''
 # The charge at which charging was stopped; empty while it is on.
@@ -196,7 +199,8 @@ is_gauge_wrong() {
 	local patience="$STUCK_MINUTES_WITHOUT_VOLTAGE"
 	if read_number voltage_now && [ "$value" -ge "$LOWEST_MICROVOLTS" ]; then
 		[ "$value" -ge "$EMPTY_MICROVOLTS" ] || return 0
-		patience=$STUCK_MINUTES
+		[ "$same_minutes" -gt 1 ] || first_voltage=$value
+		[ "$value" = "$first_voltage" ] || patience=$STUCK_MINUTES
 	fi
 	[ "$switch_kind" = input ] && [ "$same_minutes" -ge "$patience" ]
 }

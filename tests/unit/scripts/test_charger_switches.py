@@ -176,7 +176,7 @@ def test_a_phone_charges_while_its_charge_cannot_be_read(booted, capacity):
     assert (phone.is_on, phone.state) == (False, LimitState.PROVEN)
 
 
-@pytest.mark.parametrize("voltage", [{}, {"voltage_now": None}, {"voltage_now": "0"}])
+@pytest.mark.parametrize("voltage", [{}, *({"voltage_now": it} for it in (None, "0", "4100000"))])
 def test_a_gauge_that_is_stuck_does_not_empty_the_battery(booted, voltage):
     phone = booted(charge=87, load=40, gauge={"capacity": "87", **voltage})
     assert min(phone.run(4 * HOUR)) >= 10
