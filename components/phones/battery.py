@@ -21,6 +21,7 @@ class LimitState(StrEnum):
     WEAK = "weak"
     UNKNOWN_CHARGE = "unknown-charge"
     NOT_CHARGING = "not-charging"
+    UNSAVED = "unsaved"
 
 
 @dataclass(frozen=True, kw_only=True)

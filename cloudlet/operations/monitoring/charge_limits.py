@@ -41,6 +41,8 @@ def _describe(limit: ChargeLimit) -> str:
                 f"no charge limit, because its program does not run; `{hint('refresh up')}` "
                 "starts it"
             )
+        case LimitState.UNSAVED:
+            return "no charge limit, because the disk is full or read-only; make room, or repair it"
         case LimitState.NO_SWITCH:
             reason = "the kernel has no switch for it"
         case LimitState.NO_EFFECT:

@@ -160,7 +160,10 @@ test_switch() {
 		return 0
 	fi
 	# Without this record, a phone with a dead battery would die again at each boot.
-	record test || return 0
+	if ! record test; then
+		state=unsaved
+		return 0
+	fi
 	true >"$OWED"
 	turn_switch "$stop_value"
 	pause "$TEST_STOP_SECONDS"
@@ -178,13 +181,15 @@ test_switch() {
 	record none
 }
 
+# Like test_switch, it sets $state if it cannot save the record by which deaths are counted.
 stop_charging() {
+	if [ "$switch_kind" = input ] && ! record stop; then
+		state=unsaved
+		return 0
+	fi
 	stopped_at=$charge
 	same_minutes=0
 	true >"$OWED"
-	if [ "$switch_kind" = input ]; then
-		record stop
-	fi
 	turn_switch "$stop_value"
 }
 

@@ -162,7 +162,7 @@ def test_a_phone_that_cannot_save_the_result_is_not_tested(booted):
     phone = booted()
     (phone.phone.root / "var/lib/cloudlet/limit-charging.proof.new").mkdir()
     phone.run(HOUR / 2)
-    assert (phone.state, False in phone.writes) == (LimitState.UNTESTED, False)
+    assert (phone.state, False in phone.writes) == (LimitState.UNSAVED, False)
 
 
 @pytest.mark.parametrize("capacity", [None, "", "-22", "255", "full"])
@@ -181,6 +181,19 @@ def test_a_gauge_that_is_stuck_does_not_empty_the_battery(booted, voltage):
     phone = booted(charge=87, load=40, gauge={"capacity": "87", **voltage})
     assert min(phone.run(4 * HOUR)) >= 10
     assert (phone.is_on, phone.state) == (True, LimitState.UNKNOWN_CHARGE)
+
+
+def test_a_phone_that_cannot_count_its_deaths_stays_on_its_charger(booted):
+    phone = booted()
+    stopped(phone).run_until(lambda: phone.is_on)
+    blocker = phone.phone.root / "var/lib/cloudlet/limit-charging.proof.new"
+    blocker.mkdir()
+    phone.survives = 300
+    phone.run(HOUR)
+    assert (phone.deaths, phone.is_on, phone.state) == (0, True, LimitState.UNSAVED)
+    blocker.rmdir()
+    phone.run(60)
+    assert (phone.is_on, phone.state) == (False, LimitState.PROVEN)
 
 
 def test_one_wrong_reading_does_not_reboot_the_phone(booted):
