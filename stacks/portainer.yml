@@ -13,7 +13,7 @@
 services:
   agent:
     # An LTS release, which Portainer plans to maintain until May 2027.
-    image: docker.io/portainer/agent:${PORTAINER_TAG:-2.45.4}
+    image: docker.io/portainer/agent:${PORTAINER_TAG:-2.45.6}
     environment:
       AGENT_CLUSTER_ADDR: tasks.agent
       # Without a secret an agent obeys whichever server speaks to it first, and stops after
@@ -35,7 +35,7 @@ services:
         limits: {memory: 128M}
 
   portainer:
-    image: docker.io/portainer/portainer-ce:${PORTAINER_TAG:-2.45.4}
+    image: docker.io/portainer/portainer-ce:${PORTAINER_TAG:-2.45.6}
     # The password's file counts at the first start only, when it spares the setup by hand.
     command:
       - --host=tcp://tasks.agent:9001

@@ -7,7 +7,7 @@ from cloudlet.shipped_files import TEMPLATE
 
 HERE = Path(__file__).parent
 SHOP = TEMPLATE / "stacks" / "shop"
-PORTAINER_TAG = "2.45.4"
+PORTAINER_TAG = "2.45.6"
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -14,6 +14,7 @@ CADDY = DebianImage(reference="docker.io/library/caddy:2.11-alpine", folder=HERE
 # Most labs have no monitoring. The other images are always there, because a Dockerfile, a variable
 # or a setting may name them.
 _OF_MONITORING = "prom/"
+_WITH_ANY_TAG = ("docker.io/prom/", "docker.io/portainer/")
 
 
 def needed_by(lab_file: Path, project: Path) -> tuple[Image, ...]:
@@ -38,7 +39,7 @@ def needed_by(lab_file: Path, project: Path) -> tuple[Image, ...]:
     compiler = (GOLANG,) if GOLANG.reference.rpartition("/")[2] in text else ()
     proxy = (CADDY,) if config.get("cloudlet:names") else ()
     usual = tuple(
-        _with_tag_in(text, image) if _OF_MONITORING in image.reference else image
+        _with_tag_in(text, image) if image.reference.startswith(_WITH_ANY_TAG) else image
         for image in IMAGES
         if _OF_MONITORING in text or _OF_MONITORING not in image.reference
     )
@@ -48,5 +49,6 @@ def needed_by(lab_file: Path, project: Path) -> tuple[Image, ...]:
 def _with_tag_in(text: str, image: Image) -> Image:
     """Gives `image` the tag that `text` names. A project from `cloudlet init` keeps the stack files
     of the release that wrote them."""
-    named = re.search(rf"{re.escape(image.reference.rpartition(':')[0])}:\w[\w.-]*", text)
-    return replace(image, reference=named[0]) if named else image
+    name = image.reference.rpartition(":")[0]
+    named = re.search(rf"{re.escape(name)}:(?:\$\{{\w+:-)?(\w[\w.-]*)", text)
+    return replace(image, reference=f"{name}:{named[1]}") if named else image

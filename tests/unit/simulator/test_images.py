@@ -79,9 +79,15 @@ def test_a_lab_without_monitoring_does_not_build_its_images(
     assert len(IMAGES) - len(needed_by(file, ROOT)) == left_out
 
 
-def test_a_project_with_an_older_monitoring_file_gets_the_tags_of_that_file(tmp_path: Path) -> None:
-    older = "docker.io/prom/prometheus:v3.5.0"
-    (tmp_path / "monitoring.yml").write_text(f"services: {{prometheus: {{image: {older}}}}}")
+@pytest.mark.parametrize(
+    ("written", "older"),
+    [
+        ("docker.io/prom/prometheus:v3.5.0", "docker.io/prom/prometheus:v3.5.0"),
+        ("docker.io/portainer/agent:${PORTAINER_TAG:-2.45.1}", "docker.io/portainer/agent:2.45.1"),
+    ],
+)
+def test_a_project_with_an_older_file_gets_the_tags_of_that_file(tmp_path, written, older):
+    (tmp_path / "monitoring.yml").write_text(f"services: {{one: {{image: '{written}'}}}}")
     file = tmp_path / "Pulumi.dev.yaml"
     file.write_text("config: {cloudlet:stacks: {one: {file: monitoring.yml}}}")
     assert older in [image.reference for image in needed_by(file, tmp_path)]

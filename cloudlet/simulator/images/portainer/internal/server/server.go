@@ -23,7 +23,7 @@ import (
 var files embed.FS
 
 // version is the release whose answers these are.
-const version = "2.45.4"
+const version = "2.45.6"
 
 // Run serves on ports 9000, 9443 (HTTPS) and 8000 (the tunnel's) until the context ends.
 func Run(ctx context.Context, arguments []string) error {
