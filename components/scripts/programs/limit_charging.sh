@@ -3,7 +3,8 @@
 #
 # limit-charging PERCENT: charges the battery up to there. A full battery ages fast, and may swell.
 # Some kernels take the limit itself, others only an order to stop charging. This program first tests that such a
-# switch stops and resumes, and then looks at the battery every minute. In doubt, and when it ends, the phone charges.
+# switch stops and resumes, and then looks at the battery every few minutes.
+# In doubt, and when it ends, the phone charges.
 set +e
 . include/charger.sh
 
@@ -21,6 +22,7 @@ LOWEST_MICROVOLTS=2000000
 # On battery, a gauge that shows the same charge for so many minutes is stuck. Without a voltage, that is the only sign.
 STUCK_MINUTES=720
 STUCK_MINUTES_WITHOUT_VOLTAGE=60
+LONGEST_PAUSE_MINUTES=5
 TEST_STOP_SECONDS=30
 TEST_RESUME_SECONDS=120
 # A battery is too weak if the phone dies in the test, or so many times in a row while the input is cut.
@@ -36,6 +38,7 @@ risk=none
 charge=''
 last_charge=''
 same_minutes=0
+pause_minutes=1
 # A charge that the gauge has shown wrongly. It counts as unknown until it changes.
 wrong_charge=''
 # The charge at which charging was stopped; empty while it is on.
@@ -203,7 +206,7 @@ is_gauge_wrong() {
 
 look_while_stopped() {
 	if [ "$charge" = "$last_charge" ]; then
-		same_minutes=$((same_minutes + 1))
+		same_minutes=$((same_minutes + pause_minutes))
 	else
 		same_minutes=0
 	fi
@@ -292,6 +295,22 @@ look_at_threshold() {
 	report "$state"
 }
 
+# The charge changes by about a percent a minute at most, so a look is due only when it may have reached a limit.
+choose_pause() {
+	if [ "$switch_kind" = threshold ]; then
+		pause_minutes=$LONGEST_PAUSE_MINUTES
+	elif [ -n "$stopped_at" ]; then
+		pause_minutes=$((charge - ceiling + RESUME_BELOW))
+	elif [ -e "$OWED" ]; then
+		pause_minutes=1
+	elif [ "${charge:-0}" -lt "$ceiling" ]; then
+		pause_minutes=$((ceiling - ${charge:-0}))
+	else
+		pause_minutes=$LONGEST_PAUSE_MINUTES
+	fi
+	[ "$pause_minutes" -le "$LONGEST_PAUSE_MINUTES" ] || pause_minutes=$LONGEST_PAUSE_MINUTES
+}
+
 end() {
 	allow_charging
 	if [ "$risk" = test ] || [ "$risk" = stop ]; then
@@ -326,7 +345,8 @@ main() {
 		else
 			look_at_switch
 		fi
-		pause 60
+		choose_pause
+		pause $((pause_minutes * 60))
 	done
 }
 

@@ -13,7 +13,7 @@ from tests.support.fake_phone import ONE_ROUND, FakePhone, calling, wait_for
 each_driver = pytest.mark.parametrize("driver", DRIVERS)
 # The chargers of the other drivers differ from the first one only in their names.
 each_kind = pytest.mark.parametrize("driver", ["pmi8998", "smbchg", "bq24190", "behaviour"])
-BAND = {*range(75, 81)}
+BAND = (75, 80)
 DOWN = ("restore.sh", "phone-1", "cloudlet", "yes", "yes", "yes")
 
 
@@ -31,6 +31,10 @@ def booted(tmp_path):
         yield boot
 
 
+def span(charges):
+    return min(charges), max(charges)
+
+
 def stopped(phone):
     """Runs until the limit has stopped charging, after the test of the switch."""
     phone.run_until(lambda: phone.writes.count(False) >= 2 and not phone.is_on)
@@ -41,7 +45,7 @@ def stopped(phone):
 def test_a_battery_stays_between_75_and_80_percent(booted, driver):
     phone = booted(driver)
     phone.run(HOUR / 4)
-    assert {*phone.run(4 * HOUR)} == BAND
+    assert span(phone.run(4 * HOUR)) == BAND
     assert (phone.state, phone.reboots) == (LimitState.PROVEN, 0)
 
 
@@ -49,7 +53,16 @@ def test_a_battery_stays_between_75_and_80_percent(booted, driver):
 def test_a_full_battery_comes_down_to_the_limit(booted, driver):
     phone = booted(driver, charge=100)
     phone.run(1.5 * HOUR)
-    assert {*phone.run(HOUR)} == BAND
+    assert span(phone.run(HOUR)) == BAND
+
+
+@pytest.mark.parametrize(("load", "charging_rate"), [(3, 30), (59, 59)])
+def test_the_limits_hold_at_any_load_with_few_looks(booted, load, charging_rate):
+    phone = booted(charge=76, load=load, charging_rate=charging_rate)
+    stopped(phone)
+    readings = phone.run(8 * HOUR)
+    assert span(readings) == BAND
+    assert len(readings) <= 8 * 60 * 0.6
 
 
 def test_a_switch_that_cannot_be_tested_on_a_full_battery_waits_for_the_next_charge(booted):
@@ -131,7 +144,7 @@ def test_a_power_cut_does_not_cost_the_limit(booted, driver, reboots):
     phone.run_until(lambda: phone.charge < 8)
     phone.is_plugged = True
     phone.run(1.5 * HOUR)
-    assert ({*phone.run(HOUR)}, phone.reboots) == (BAND, reboots)
+    assert (span(phone.run(HOUR)), phone.reboots) == (BAND, reboots)
 
 
 def test_a_driver_that_turns_its_input_on_again_is_stopped_again(booted):
@@ -172,7 +185,7 @@ def test_a_phone_charges_while_its_charge_cannot_be_read(booted, capacity):
     phone.run(60)
     assert (phone.is_on, phone.state) == (True, LimitState.UNKNOWN_CHARGE)
     phone.gauge = {}
-    phone.run(120)
+    phone.run(300)
     assert (phone.is_on, phone.state) == (False, LimitState.PROVEN)
 
 
