@@ -12,8 +12,6 @@ _MAKE = """
 set -eu
 mkdir -p {folder} && cd {folder}
 export DEBIAN_FRONTEND=noninteractive
-rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*
-echo 'deb [trusted=yes] file:{folder} ./' >/etc/apt/sources.list
 now=$(dpkg-query -W -f '${{Version}}' {name} 2>/dev/null || echo 0)
 build() {{
     rm -rf made && mkdir -p made/DEBIAN
