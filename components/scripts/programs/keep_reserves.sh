@@ -135,15 +135,13 @@ all_is_well() {
 	done
 }
 
-# await_round PID: fails as soon as a round is needed. Unlike sleep, wait lets a trap run at once.
+# await_round PID RESERVE: fails as soon as a round is needed. Unlike sleep, wait lets a trap run at once.
 await_round() {
 	local skipped=0
-	local reserve
-	reserve=$(reserve_folder)
 	while :; do
 		sleep "$ROUND_SECONDS" &
 		wait $!
-		all_is_well "$1" "$reserve" || return
+		all_is_well "$1" "$2" || return
 		[ "$skipped" -lt "$SKIPPED_ROUNDS" ] || return 0
 		skipped=$((skipped + 1))
 	done
@@ -153,7 +151,7 @@ main() {
 	local limited=''
 	# The process of the last Docker that got room for its tasks.
 	local served=''
-	local dockerd
+	local dockerd reserve
 	find_cgroup
 	if [ "${1-}" = release ]; then
 		release
@@ -178,7 +176,9 @@ main() {
 				served=$dockerd
 			fi
 		fi
-		while await_round "${limited:+$served}"; do
+		# Only a new Docker has a new folder.
+		reserve=$(reserve_folder)
+		while await_round "${limited:+$served}" "$reserve"; do
 			lower_oom_scores
 		done
 	done 2>/dev/null

@@ -121,7 +121,7 @@ def test_a_minute_with_whole_reserves_only_looks_for_restarted_daemons(phone: Fa
     minutes = "sleep() { :; }; wait() { [ $((pauses += 1)) != 12 ] || { pauses=0; next_round; }; }"
     with running_daemons(phone):
         started = started_by_loop(phone, shell.program("keep_reserves.sh"), f"{minutes}; main")
-    assert started == {"pidof": 1, "sed": 1}
+    assert started == {"pidof": 1}
 
 
 @pytest.mark.parametrize(
