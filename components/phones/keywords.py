@@ -59,6 +59,7 @@ class PhoneKeywords(TypedDict, total=False):
     cleanup: tuple[Cleanup, ...]
     exchange_names: bool
     watchdog: bool
+    check_updates: bool
     ceiling: int
     untried_switches: bool
     drain_below: int

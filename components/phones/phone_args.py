@@ -60,6 +60,8 @@ class PhoneArgs:
     """Whether the phone restarts a Docker engine that cannot rejoin the swarm, reconnects wifi
     after a failed handshake, and reserves memory and disk for SSH and Docker. ``None`` means the
     value of ``exchange_names``."""
+    check_updates: bool = WrittenEngine().check_updates
+    """Whether the phone asks its package servers for updates once a day. It installs nothing."""
     ceiling: int = Battery().ceiling
     """The percentage at which the battery stops charging, if the kernel can do that."""
     untried_switches: bool = Battery().untried_switches

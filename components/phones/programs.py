@@ -33,6 +33,7 @@ def settings(args: PhoneArgs) -> dict[str, Any]:
         "battery.drainAbove": args.drain_above,
         # Older states lack this key, and their plan must not name it as a change.
         **({"battery.untriedSwitches": True} if args.untried_switches else {}),
+        **({} if args.check_updates else {"engine.checkUpdates": False}),
         **({"a name server on port 53": True} if args.dns_port else {}),
         **({"a tunnel": True} if args.closed_to_tunnels else {}),
     }
@@ -52,6 +53,7 @@ def _enabled(args: PhoneArgs) -> list[str]:
         "exchange_names": args.exchange_names,
         "watchdog": watchdog,
         "keep_reserves": watchdog,
+        "check_packages": args.check_updates,
         "limit_charging": args.ceiling < battery.FULL,
         "share_dns_port": bool(args.dns_port),
         "confine_tunnels": bool(args.closed_to_tunnels),

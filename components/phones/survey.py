@@ -16,6 +16,8 @@ from components.remote.ssh import Host, PhoneError
 lazy from components.dynamic import echo_once
 lazy from components.dynamic.memo import cached, invalidate
 
+from .packages import PackageRecord, Release
+
 # A refresh reads all resources of a phone at almost the same time.
 CACHE_SECONDS = 20.0
 SURVEY_TIMEOUT_SECONDS = 45.0
@@ -126,6 +128,9 @@ class Survey:
     unreached: str = ""
     unproven_probes: tuple[str, ...] = ()
     addresses: tuple[str, ...] = ()
+    # Both are None until the phone's daily check has recorded them.
+    packages: PackageRecord | None = None
+    release: Release | None = None
 
     @property
     def memory_mb(self) -> int | None:
@@ -224,6 +229,8 @@ def parse(text: str, *, asked_at: float, answered_at: float) -> Survey:
         unreached=reported.get("unreached", ""),
         unproven_probes=tuple(reported.get("unproven_probes", "").split()),
         addresses=tuple(reported.get("addresses", "").split()),
+        packages=PackageRecord.parse(reported),
+        release=Release.parse(reported),
     )
 
 

@@ -20,6 +20,7 @@ _OF_PHONE: Final = {
     "cloudlet:battery.ceiling": "Phone(ceiling=…)",
     "cloudlet:battery.untriedSwitches": "Phone.untried_switches",
     "cloudlet:cleanup": "Phone(cleanup=…)",
+    "cloudlet:engine: {checkUpdates: false}": "Phone(check_updates=False)",
     "cloudlet:engine.registryMirror": "Phone.registry_mirror",
     "cloudlet:password": "Phone(password=…)",
     "cloudlet:routing: host": 'Phone(routing="host")',

@@ -37,6 +37,10 @@ main() {
 	if [ -n "${EXCHANGE_NAMES-}${WATCHDOG-}${DRAIN_PHONES-}" ]; then
 		need_http_client
 	fi
+	keep check-packages "${CHECK_PACKAGES-}" "Looks for updates once a day"
+	if [ -z "${CHECK_PACKAGES-}" ]; then
+		rm -rf "$CLOUDLET_DIR/packages"
+	fi
 	keep exchange-names "${EXCHANGE_NAMES-}" "Exchanges the names of services with phones that are back on the wifi"
 	keep watchdog "${WATCHDOG-}" "Restarts a Docker that cannot return to the swarm"
 	keep keep-reserves "${KEEP_RESERVES-}" "Keeps memory and disk for SSH and Docker"

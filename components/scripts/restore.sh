@@ -128,7 +128,8 @@ main() {
 		echo "the phone is now $(cat "$CLOUDLET_DIR/name"), so it stays as it is"
 		return
 	fi
-	for program in watchdog exchange-names limit-charging drain-phones keep-reserves share-dns-port confine-tunnels run-jobs; do
+	for program in watchdog exchange-names limit-charging drain-phones keep-reserves share-dns-port confine-tunnels run-jobs \
+		check-packages; do
 		remove_program "$program"
 	done
 	remove_dns_rules

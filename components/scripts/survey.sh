@@ -214,6 +214,7 @@ main() {
 	wifi
 	firewall
 	tail -q -n 100 "$CLOUDLET_DIR/repairs" /run/cloudlet-watchdog.unreached /run/cloudlet-watchdog.unproven 2>/dev/null || true
+	cat "$CLOUDLET_DIR/packages/state" "$CLOUDLET_DIR/packages/release" 2>/dev/null || true
 	# Docker moves a new link at once, so only a link that was there during the whole survey is left over.
 	if [ -n "$links" ]; then
 		# shellcheck disable=SC2086 # a list of names

@@ -1,49 +1,26 @@
 # upgrade.sh waiting|start|result|unfinished|finish, as root.
-# waiting: prints the names of the packages that have a newer version or are half installed, one on each line.
+# waiting: prints the clock and the release, and a line for each package that has a newer version or is half installed.
 # start: installs them in a job of the phone itself. An upgrade may restart the wifi or sshd, and half an
 # upgrade could leave a phone that does not boot.
 # result: prints running, done, or failed with the last lines that the job printed.
 # unfinished: prints yes from `start` until `finish`, also after a reboot.
 # shellcheck shell=sh
+. include/packages.sh
 
 RUN=/run/cloudlet-upgrade
 UNIT=cloudlet-upgrade
 UNFINISHED=$CLOUDLET_DIR/upgrade-unfinished
 
-# quietly COMMAND...: shows what COMMAND printed only if it fails; sets $printed
-quietly() { printed=$("$@" 2>&1 </dev/null) || die "$(printf '%s\n' "$printed" | tail -n 8)"; }
-
-# apk keeps the new version of a package whose script failed, and only `apk fix` lists that package.
-# Until then, even a complete simulation fails, with a summary such as `1 error; 900 MiB in 300 packages`.
-simulate_apk() {
-	local action plan failed
-	for action in upgrade fix; do
-		if plan=$(apk "$action" --simulate 2>&1); then
-			failed=no
-		else
-			failed=yes
-		fi
-		printf '%s\n' "$plan"
-		if [ "$failed" = yes ] && ! printf '%s\n' "$plan" | grep -Eq '^[0-9]+ errors?;'; then
-			return 1
-		fi
-	done
+waiting() {
+	printf 'clock=%s\n' "$(date +%s)"
+	release_facts
+	check_packages
 }
 
-waiting() {
-	if have apk; then
-		quietly apk update --wait 60
-		quietly simulate_apk
-		# A line is `(2/14) Upgrading musl (1.2.5-r9 -> 1.2.5-r10)`.
-		printf '%s\n' "$printed" | sed -n 's/^( *[0-9]*\/[0-9]*) .* \([^ ]*\) (.*/\1/p' | awk '!seen[$0]++'
-	elif have apt-get; then
-		quietly apt-get -q -o APT::Update::Error-Mode=any update
-		quietly apt-get -s upgrade --with-new-pkgs
-		# Conf alone is a package that an earlier upgrade left half installed.
-		printf '%s\n' "$printed" | awk '($1 == "Inst" || $1 == "Conf") && !seen[$2]++ { print $2 }'
-	else
-		die "the phone has neither apk nor apt-get; upgrade it by hand"
-	fi
+# The check ends the report of the old packages at once.
+finish() {
+	rm -f "$UNFINISHED"
+	(check_packages) >/dev/null 2>&1 || true
 }
 
 # The owner's changed settings stay, because nobody can answer a question here.
@@ -116,7 +93,7 @@ main() {
 	start) start ;;
 	result) result ;;
 	unfinished) yes_or_no test -e "$UNFINISHED" ;;
-	finish) rm -f "$UNFINISHED" ;;
+	finish) finish ;;
 	esac
 }
 

@@ -308,8 +308,8 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     ),
     "text for what needs nothing": (
         {"engine": "docker"},
-        "engine: must be a map (key: value), not text; its keys are exchangeNames, logMaxFiles, "
-        "logMaxSize, registryMirror, watchdog",
+        "engine: must be a map (key: value), not text; its keys are checkUpdates, exchangeNames, "
+        "logMaxFiles, logMaxSize, registryMirror, watchdog",
     ),
     "number for text": (
         {"stacks/web/variables": {"REPLICAS": 3}},

@@ -31,6 +31,7 @@ from . import (
     folder_notes,
     https_status,
     job_problems,
+    package_problems,
     page_problems,
     phone_problems,
     service_problems,
@@ -298,6 +299,7 @@ CHECKS: Sequence[Callable[[HealthReport], Iterable[Problem]]] = (
     _copies,
     lambda seen: standbys.problems(seen.protected, seen.cluster.nodes or ()),
     _certificate,
+    lambda seen: package_problems.problems(seen.cluster.surveys),
     _deployments,
     _unchecked,
 )
@@ -337,6 +339,7 @@ def notes(seen: HealthReport) -> list[str]:
         *foreign.note(service.name for service in unmanaged),
         *phone_problems.batteries(limits.ceiling, seen.cluster, untried=limits.untried_switches),
         *phone_problems.unproven_probes(seen.cluster),
+        *package_problems.notes(seen.cluster.surveys),
         *(comparison.message() for comparison in seen.compared if not comparison.newer),
         *foreign.old_fillers(seen.running or running.NOTHING, seen.recorded),
         *seen.folder_notes,

@@ -119,4 +119,5 @@ def _phone(seen: HealthReport, name: str, role: str, state: str, address: str) -
         "batteryCelsius": survey and survey.battery_celsius,
         "wifi": survey and survey.wifi and survey.wifi.ssid,
         "wifiSignalPercent": survey and survey.wifi and survey.wifi.signal,
+        "pendingUpdates": survey and survey.packages and survey.packages.current_count,
     }

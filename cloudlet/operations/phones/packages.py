@@ -1,7 +1,12 @@
 """Lists and installs the package upgrades of a phone."""
 
+from collections.abc import Sequence
+from dataclasses import dataclass
+
 from components.base.polling import Deadline, clock
+from components.phones.packages import Release, Update, parse_updates
 from components.remote.scripts import run_script
+from components.remote.shell import parse_facts
 from components.remote.ssh import Host, PhoneError, UnreachableError, connect
 
 SCRIPT = "upgrade.sh"
@@ -12,14 +17,29 @@ POLL_SECONDS = 3.0
 OUTAGE_TIMEOUT_SECONDS = 180.0
 
 
-def upgradable(host: Host) -> list[str]:
-    """Returns the packages that have a newer version, or are half installed.
+@dataclass(frozen=True, kw_only=True)
+class Check:
+    """The packages that have a newer version or are half installed, and the phone's release."""
+
+    updates: Sequence[Update]
+    release: Release | None = None
+
+
+def check(host: Host) -> Check:
+    """Lets the phone look for updates, which also renews what `status` reports.
 
     Raises:
         PhoneError: the phone could not update its package index, or packages conflict.
     """
     with connect(host) as session:
-        return run_script(session, SCRIPT, "waiting").split()
+        printed = run_script(session, SCRIPT, "waiting")
+    facts = parse_facts(printed)
+    return Check(updates=parse_updates(printed, facts["clock"]), release=Release.parse(facts))
+
+
+def upgradable(host: Host) -> list[str]:
+    """Returns the names of the packages that :func:`check` finds."""
+    return [update.name for update in check(host).updates]
 
 
 def is_unfinished(host: Host) -> bool:

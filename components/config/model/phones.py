@@ -186,6 +186,11 @@ class WrittenEngine(Written):
         description="whether a phone repairs its Docker and its network automatically, and "
         "reserves disk and memory for that. Defaults to the value of exchangeNames",
     )
+    check_updates: bool = Field(
+        default=True,
+        description="whether a phone asks its package servers for updates once a day, so that "
+        "status and the alerts report an outdated system. It installs nothing",
+    )
 
 
 class Battery(Written):

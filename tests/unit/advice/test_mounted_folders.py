@@ -366,6 +366,7 @@ def test_an_old_docker_gets_a_mirror_in_place_of_a_release(app):
 
 APK_WITH_NEW_DOCKER = """
 case $* in
+update*) echo "v3.19 [https://mirror.example/main]" ;;
 "upgrade --simulate") echo "(1/1) Upgrading docker-engine (25.0.5-r1 -> 26.1.0-r0)" ;;
 upgrade*) printf 26.1.0 >"$STATE/engine" ;;
 esac

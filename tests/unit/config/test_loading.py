@@ -92,6 +92,7 @@ def test_defaults_are_filled_in(root: Path) -> None:
         "log_max_files": 2,
         "exchange_names": True,
         "watchdog": None,
+        "check_updates": True,
     }
     assert lab.swarm.model_dump() == {
         "address_pool": "10.20.0.0/16",

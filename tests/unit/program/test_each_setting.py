@@ -156,6 +156,7 @@ CHANGES = {
     "engine.logMaxFiles": Change(9, DAEMON),
     "engine.exchangeNames": Change(False, PROGRAMS),
     "engine.watchdog": Change(False, PROGRAMS),
+    "engine.checkUpdates": Change(False, PROGRAMS),
     "battery.ceiling": Change(61, PROGRAMS),
     "battery.untriedSwitches": Change(True, PROGRAMS),
     "battery.drainBelow": Change(21, PROGRAMS),

@@ -7,13 +7,20 @@ import time
 
 import pytest
 
+from components.phones.packages import parse_updates
 from tests.support.fake_phone import FakePhone
 
 _APK = """
 case $* in
-update*) [ ! -e "$STATE/offline" ] || { echo "ERROR: no such host"; exit 1; } ;;
+update*)
+	[ ! -e "$STATE/offline" ] || { echo "ERROR: no such host"; exit 1; }
+	echo "v3.25.0-12-g1a2b3c [https://mirror.example/main]" ;;
 "upgrade --simulate")
+	echo "WARNING: This simulation might not reliable as a preupgrade is available."
+	echo "( 1/12) Downloading musl-1.2.5-r10"
 	echo "( 1/12) Upgrading musl (1.2.5-r9 -> 1.2.5-r10)"
+	echo "( 2/12) Upgrading docker@edge (29.9.3-r0 -> 29.10.2-r0)"
+	echo "( 3/12) Purging libold (1.0-r0)"
 	echo "(12/12) Installing linux-postmarketos (6.17-r0)"
 	echo "OK: 900 MiB in 300 packages" ;;
 "fix --simulate") echo "OK: 900 MiB in 300 packages" ;;
@@ -26,7 +33,7 @@ esac
 # As apk 3.0.6 answers after a trigger has failed.
 _APK_AFTER_FAILURE = """
 case $* in
-update*) exit ;;
+update*) echo "v3.25 [https://mirror.example/main]"; exit ;;
 fix*) [ -e "$STATE/fixed" ] || echo "(1/1) Reinstalling mkinitfs (1-r0)" ;;
 esac
 case $* in
@@ -62,10 +69,22 @@ def result(phone: FakePhone) -> list[str]:
     raise AssertionError("the job still runs")
 
 
+def waiting(phone: FakePhone) -> list[tuple[str, str, str]]:
+    updates = parse_updates(phone.succeeds("upgrade.sh", "waiting"), "1000")
+    return [(update.name, update.installed, update.available) for update in updates]
+
+
 def test_the_packages_with_a_newer_version_are_named(phone: FakePhone, manager: str) -> None:
-    told = phone.succeeds("upgrade.sh", "waiting").split()
-    expected = {"apk": ["musl", "linux-postmarketos"], "apt-get": ["libc6", "runc", "half"]}
-    assert told == expected[manager]
+    expected = {
+        "apk": [
+            ("musl", "1.2.5-r9", "1.2.5-r10"),
+            ("docker", "29.9.3-r0", "29.10.2-r0"),
+            ("libold", "1.0-r0", ""),
+            ("linux-postmarketos", "", "6.17-r0"),
+        ],
+        "apt-get": [("libc6", "2.41-1", "2.41-2"), ("runc", "", "1.3"), ("half", "1", "1")],
+    }
+    assert waiting(phone) == expected[manager]
 
 
 def test_a_phone_that_reaches_no_packages_says_so(phone: FakePhone) -> None:
@@ -96,16 +115,17 @@ def test_a_package_whose_trigger_failed_waits_until_an_upgrade_repairs_it(phone:
     state, *log = result(phone)
     assert state == "failed"
     assert "* no space on /boot" in log
-    assert phone.succeeds("upgrade.sh", "waiting") == "mkinitfs\n"
+    assert waiting(phone) == [("mkinitfs", "1-r0", "1-r0")]
     (phone.state / "full").unlink()
     phone.succeeds("upgrade.sh", "start")
     assert result(phone) == ["done"]
-    assert phone.succeeds("upgrade.sh", "waiting") == ""
+    assert waiting(phone) == []
 
 
 def test_a_conflict_between_packages_is_an_error(phone: FakePhone, manager: str) -> None:
     conflict = "ERROR: unable to select packages"
-    phone.program(manager, f"case $* in *update*) ;; *) echo {conflict} >&2; exit 2 ;; esac\n")
+    update = "*update*) echo 'v [url]' ;;"
+    phone.program(manager, f"case $* in {update} *) echo {conflict} >&2; exit 2 ;; esac\n")
     assert phone.fails("upgrade.sh", "waiting") == conflict
 
 
