@@ -60,6 +60,8 @@ history: ready ## list who has deployed which commit, to the lab or to APP=...
 	$(FORWARD)
 status: ready ## check the lab's health; HTML=FILE also writes a web page
 	$(FORWARD)
+alert-test: ready ## send a test alert to the destination of the lab's alerts
+	$(FORWARD)
 # A failed installation of Pulumi must not prevent a report.
 report: $(if $(wildcard .cloudlet/toolchain.lock),,ready) ## write one file for a bug report; SELF_TEST=1 tests the phones
 	$(FORWARD)
@@ -92,7 +94,7 @@ off: ready ## switch the simulated PHONE=... off
 	$(FORWARD)
 on: ready ## switch the simulated PHONE=... on again
 	$(FORWARD)
-upgrade: ready ## upgrade the system packages, one phone at a time
+upgrade: ready ## upgrade the packages, one phone at a time; LIST=1 lists them
 	$(FORWARD)
 drill-reboot: ready ## reboot PHONE=..., and check that it is back within 180 s
 	$(FORWARD)

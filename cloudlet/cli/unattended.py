@@ -60,16 +60,16 @@ def _run(stack: str, *, releases: bool, app: str, seconds: float | None, verbose
     try:
         lab = prepare.lab(stack)
     except UnreadableStateError as error:
-        return _try_later(str(error))
+        return try_later(str(error))
     if not lab.swarm_id:
         raise OperationError(not_up(stack))
     if obstacle := obstacles.other_run(lab):
-        return _try_later(obstacle)
+        return try_later(obstacle)
     unfinished_down.check(lab.stack)
     prepare.authority(lab.stack)
     questions.refuse_removals(lab.stack)
     if obstacle := obstacles.no_manager(lab):
-        return _try_later(obstacle)
+        return try_later(obstacle)
 
     deploy = partial(lifecycle.deploy, stack, unattended=True, verbose=verbose)
     open_stack = partial(running_lab.locked, lab, deploy=deploy, echo=echo, seconds=seconds)
@@ -82,7 +82,7 @@ def _run(stack: str, *, releases: bool, app: str, seconds: float | None, verbose
         amending.correct_held_back(lab)
         return _exit_code(lab, failed, status)
     except _PASSING as error:
-        return _try_later(str(error))
+        return try_later(str(error))
 
 
 def _exit_code(lab: DeployedLab, failed: unattended.Failures, status: int) -> int:
@@ -97,9 +97,10 @@ def _exit_code(lab: DeployedLab, failed: unattended.Failures, status: int) -> in
         or obstacles.after_failure(lab)
         or outages.find(lab, lock.stacks_of(lab.configured).values())
     )
-    return _try_later(obstacle) if obstacle else 1
+    return try_later(obstacle) if obstacle else 1
 
 
-def _try_later(obstacle: str) -> int:
+def try_later(obstacle: str) -> int:
+    """Prints the obstacle, and returns the exit code for one that may pass."""
     say(f"{obstacle}\nThe same command may succeed later.", file=sys.stderr)
     return os.EX_TEMPFAIL

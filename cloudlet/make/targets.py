@@ -130,6 +130,7 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
         *map(_option, ("PHONES", "ADDRESS", "GATEWAY", "SSID", "FORGET")),
         _option("PHONE_USER", "--user"),
         *map(_option, ("KEY_FILE", "SHOP")),
+        _option("ALERTS", from_environment=False),
     ],
     "use": [Variable("NAME", "argument", from_environment=False)],
     "passphrase": [_flag("FORGET"), _flag("CHANGE", from_environment=False)],
@@ -151,6 +152,7 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     ],
     "follow": [
         _flag("UPDATE", from_environment=False),
+        _flag("UPGRADE_PHONES", from_environment=False),
         _flag("RETRY", from_environment=False),
         _TYPED_SECONDS,
     ],
@@ -161,6 +163,7 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
         _WIDE,
     ],
     "status": [_flag("CHECK"), _flag("JSON"), _WIDE, _option("HTML")],
+    "alert-test": [],
     "report": [_flag("SELF_TEST"), _option("FILE")],
     "ps": [_argument("SERVICE", optional=True), _ONLY_APP, _flag("JSON"), _WIDE],
     "logs": [
@@ -189,7 +192,7 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     "identify": [_PHONE],
     "off": [_PHONE],
     "on": [_PHONE],
-    "upgrade": [_argument("PHONE", optional=True), _SECONDS, _YES],
+    "upgrade": [_argument("PHONE", optional=True), _flag("LIST"), _UNATTENDED, _SECONDS, _YES],
     "drill-reboot": [_PHONE, _SECONDS, _YES],
     "lock": [],
     "recover": [_PHONE, _YES],

@@ -24,10 +24,15 @@ def _log(message: object, file: TextIO | None = None) -> None:
 
 @command(Section.LAB)
 @click.option("--update", is_flag=True, help="Also install new releases of stacks with autoUpdate.")
+@click.option(
+    "--upgrade-phones",
+    is_flag=True,
+    help="Also upgrade the phones' packages, with Docker, and reboot one phone at a time.",
+)
 @click.option("--retry", is_flag=True, help="Deploy the commit even if it has been tried before.")
 @options.trial_seconds
 @options.stack
-def run(update: bool, retry: bool, seconds: float | None, stack: str) -> int:
+def run(update: bool, upgrade_phones: bool, retry: bool, seconds: float | None, stack: str) -> int:
     """Pull from git, deploy a new commit, and push the lock file.
 
     It does one round, and exits. $CLOUDLET_REPORT_URL gets the result.
@@ -43,7 +48,7 @@ def run(update: bool, retry: bool, seconds: float | None, stack: str) -> int:
         echo=_log,
     )
     try:
-        result = follower.run(update=update, retry=retry)
+        result = follower.run(update=update, retry=retry, upgrade=upgrade_phones)
     except CloudletError as error:
         _log(error, sys.stderr)
         summary = error.summary if isinstance(error, CloneError) else "the round has failed"

@@ -49,5 +49,19 @@ def of_commit(commit: str, record: Mapping[str, Any] | None, *, has_failed: bool
     return RoundResult(status=status, summary=summary)
 
 
+def with_upgrade(result: RoundResult, status: int) -> RoundResult:
+    """Adds the exit code of an upgrade of the phones to a round's result."""
+    if status == os.EX_TEMPFAIL:
+        summary = f"{result.summary}; the phones could not be upgraded this time"
+        return RoundResult(status=result.status or status, summary=summary)
+    if status:
+        summary = (
+            f"{result.summary}; the upgrade of the phones has failed: run `{hint('upgrade')}`, "
+            f"and then `{hint('follow', upgrade_phones=True)}`"
+        )
+        return RoundResult(status=1, summary=summary)
+    return result
+
+
 def _is_exactly(source: Mapping[str, Any], commit: str) -> bool:
     return source.get("commit") == commit and not source["uncommitted"]

@@ -55,6 +55,8 @@ class LastRun:
     """The text of requirements.txt whose packages are installed."""
     update_status: int | None = 0
     """Like ``status``, for the last `update` since that deployment."""
+    has_failed_upgrade: bool = False
+    """Whether the last upgrade of the phones has failed, or was killed."""
 
     @property
     def is_open(self) -> bool:
@@ -92,12 +94,12 @@ class Follower:
     options: Sequence[str] = ()
     echo: Callable[[str], None]
 
-    def run(self, *, update: bool, retry: bool) -> RoundResult:
+    def run(self, *, update: bool, retry: bool, upgrade: bool = False) -> RoundResult:
         """Does one round. Raises OperationError if git refuses a step."""
         clone = Clone.around(self.layout.root)
         with ExitStack() as turn:
             try:
-                mutex = self._await_turn(turn, update=update, retry=retry)
+                mutex = self._await_turn(turn, update=update, retry=retry, upgrade=upgrade)
             except LockTimeoutError:
                 summary = f"{self.stack.name}: an earlier round still runs; a later one tries again"
                 return RoundResult(status=os.EX_TEMPFAIL, summary=summary)
@@ -113,10 +115,27 @@ class Follower:
                     last = self._up(running, mutex)
                 if update and not last.is_open:
                     self._save(running := last.updating(time.time()))
-                    last = replace(running, update_status=self._cloudlet("update", mutex))
+                    last = replace(
+                        running, update_status=self._cloudlet("update", mutex, self.options)
+                    )
                 clone.commit(self._lock_file(), self._other_files())
                 self._save(replace(last, commit=clone.head()))
-            return self._push(clone, self._result(last))
+            result = self._push(clone, self._result(last))
+            if upgrade and not last.is_open:
+                return outcome.with_upgrade(result, self._upgrade(mutex))
+            return outcome.with_upgrade(result, int(last.has_failed_upgrade))
+
+    def _upgrade(self, mutex: int) -> int:
+        """Upgrades the phones, and returns the exit code. No round repeats this unasked, because
+        the owner has chosen the hour of the reboots."""
+        last = self._load()
+        self._save(replace(last, has_failed_upgrade=True))
+        status = self._cloudlet("upgrade", mutex, options=())
+        if status == os.EX_TEMPFAIL:
+            self._save(last)
+        else:
+            self._save(replace(last, has_failed_upgrade=bool(status)))
+        return status
 
     def _commit_leftovers(self, clone: Clone, last: LastRun) -> LastRun:
         """Commits a lock file that somebody's `update` wrote, and all that a killed round left."""
@@ -137,10 +156,10 @@ class Follower:
             return RoundResult(status=1, summary=f"{result.summary}; {error.summary}")
         return result
 
-    def _await_turn(self, turn: ExitStack, *, update: bool, retry: bool) -> int:
+    def _await_turn(self, turn: ExitStack, **flags: bool) -> int:
         """Locks the clone until ``turn`` ends, and returns the lock's file descriptor. Raises
         LockTimeoutError after a long wait, or at once if a round with the same job waits."""
-        job = quote(self.stack.name, safe="") + "+update" * update + "+retry" * retry
+        job = "+".join([quote(self.stack.name, safe=""), *(name for name in flags if flags[name])])
         with exclusive(self.layout.generated / f"follow-{job}.waiting.lock", seconds=0):
             # All labs of the folder share the clone.
             lock = exclusive(
@@ -155,7 +174,9 @@ class Follower:
         wanted = file.read_text("utf-8", "replace") if file.exists() else ""
         if self._install(is_changed=running.requirements not in (None, wanted), mutex=mutex):
             return replace(running, status=os.EX_TEMPFAIL)
-        return replace(running, status=self._cloudlet("up", mutex), requirements=wanted)
+        return replace(
+            running, status=self._cloudlet("up", mutex, self.options), requirements=wanted
+        )
 
     def _install(self, *, is_changed: bool, mutex: int) -> int:
         """Installs the packages of the pulled commit, and returns the installer's exit code."""
@@ -171,8 +192,8 @@ class Follower:
         pip = [sys.executable, "-m", "pip", "install", "--quiet", "--requirement", requirement.FILE]
         return self._call(pip, mutex)
 
-    def _cloudlet(self, command: str, mutex: int) -> int:
-        words = [command, "--unattended", "--stack", self.stack.name, *self.options]
+    def _cloudlet(self, command: str, mutex: int, options: Sequence[str]) -> int:
+        words = [command, "--unattended", "--stack", self.stack.name, *options]
         self.echo(f"{self.stack.name}: running `{command}`")
         status = self._call([sys.executable, "-m", "cloudlet", *words], mutex)
         # A signal is no fault of the commit.

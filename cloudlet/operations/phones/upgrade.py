@@ -57,14 +57,14 @@ def upgrade(
         OperationError: a phone is not ready before the start, or is unhealthy after its upgrade.
     """
     chosen = [lab.host(phone).name] if phone else list(lab.hosts)
-    short = _services_lacking_tasks(lab)
+    short = services_lacking_tasks(lab)
     done: list[str] = []
     asked = yes
-    members = _members(lab)
-    unfinished = {name for name in chosen if _is_unfinished(lab, members[name])}
-    for name in order([members[name] for name in chosen], unfinished):
+    nodes = members(lab)
+    unfinished = {name for name in chosen if is_unfinished(lab, nodes[name])}
+    for name in order([nodes[name] for name in chosen], unfinished):
         # Read again: the previous phone may have been the leader, or a service may have moved.
-        node = _members(lab)[name]
+        node = members(lab)[name]
         new = packages.upgradable(lab.host(name))
         if not new and name not in unfinished:
             echo(f"{name}: nothing to upgrade")
@@ -111,7 +111,8 @@ def unpinned_volumes(
     ]
 
 
-def _is_unfinished(lab: DeployedLab, node: SwarmNode) -> bool:
+def is_unfinished(lab: DeployedLab, node: SwarmNode) -> bool:
+    """Returns whether the phone's last upgrade has not ended, or the phone is still drained."""
     drained = node.availability != _configured_availability(lab, node.phone)
     return drained or packages.is_unfinished(lab.host(node.phone))
 
@@ -128,7 +129,7 @@ def _describe_packages(new: Sequence[str]) -> str:
     return f"{count}: {', '.join(new[:_NAMES_SHOWN])}{more}"
 
 
-def _members(lab: DeployedLab) -> dict[str, SwarmNode]:
+def members(lab: DeployedLab) -> dict[str, SwarmNode]:
     """Returns the swarm node of each phone. Raises OperationError if a phone is not ready, because
     no other phone may be taken down then."""
     nodes: dict[str, SwarmNode] = {}
@@ -200,11 +201,11 @@ def _install(host: Host) -> None:
 
 def _drain(lab: DeployedLab, node: SwarmNode, echo: Echo) -> None:
     _set_availability(lab, node, "drain")
-    before = _services_lacking_tasks(lab)
+    before = services_lacking_tasks(lab)
     with any_manager(lab.managers, lab.swarm_id, ask_last=node.phone) as manager:
         wait_drained(manager, node.id, node.phone)
         await_tasks(manager)
-    off = _services_lacking_tasks(lab) - before
+    off = services_lacking_tasks(lab) - before
     echo(f"{node.phone}: drained")
     if off:
         echo(f"{', '.join(sorted(off))} cannot run on another phone, and will be back with it")
@@ -260,7 +261,8 @@ def _check(lab: DeployedLab, host: Host, before: Mapping[str, Any]) -> None:
         )
 
 
-def _services_lacking_tasks(lab: DeployedLab) -> set[str]:
+def services_lacking_tasks(lab: DeployedLab) -> set[str]:
+    """Returns the services that have fewer tasks than they should."""
     _, snapshot = ask_manager(lab.managers)
     return {service.name for service in snapshot.services if service.running < service.wanted}
 
@@ -271,7 +273,7 @@ def _await_services(lab: DeployedLab, phone: str, before: Collection[str]) -> No
     for _ in poll(SERVICES_TIMEOUT_SECONDS, every=1.0):
         # The managers may be electing a leader.
         with suppress(OperationError):
-            lacking = _services_lacking_tasks(lab) - set(before)
+            lacking = services_lacking_tasks(lab) - set(before)
         if not lacking:
             return
     raise OperationError(

@@ -73,8 +73,9 @@ class Site:
         self.push(pull=False)
         shell(home, "git clone -q remote lab")
 
-    def does(self, up="", update=""):
-        """Sets the shell lines that the two commands run."""
+    def does(self, up="", update="", upgrade=""):
+        """Sets the shell lines that the commands run."""
+        (self.home / "upgrade").write_text(upgrade)
         (self.home / "up").write_text(up)
         (self.home / "update").write_text(update)
 
@@ -181,6 +182,27 @@ def test_a_failed_update_is_reported_until_something_is_deployed(site, mend):
     site.does()
     site.push() if mend == "commit" else site.round(mend)
     assert site.round()[0] == 0
+
+
+def test_only_its_own_flag_upgrades_the_phones_and_only_after_the_commit_is_deployed(site):
+    site.does(up="exit 75")
+    site.push()
+    assert site.round("--upgrade-phones") == (75, ["2 up"])
+    site.does()
+    assert site.round("--update") == (0, ["2 up", "2 update"])
+    assert site.round("--upgrade-phones", "--seconds", "5") == (0, ["2 upgrade"])
+    assert site.calls == ["2 upgrade --unattended --stack school"]
+
+
+@pytest.mark.parametrize(("status", "later"), [(1, 1), (75, 0)])
+def test_no_round_repeats_an_upgrade_unasked_and_a_failed_one_stays_reported(site, status, later):
+    site.does(upgrade=f"exit {status}")
+    assert site.round("--upgrade-phones") == (status, ["1 upgrade"])
+    site.does()
+    site.push()
+    assert [site.round(), site.round()] == [(later, ["2 up"]), (later, [])]
+    assert ("the upgrade of the phones has failed" in site.printed) == bool(later)
+    assert [site.round("--upgrade-phones"), site.round()] == [(0, ["2 upgrade"]), (0, [])]
 
 
 def test_an_interrupted_update_does_not_deploy_a_failed_commit_again(site):
