@@ -30,7 +30,7 @@ _TO_BCRYPT = str.maketrans(
     "=",
 )
 # A well-formed hash that no password matches.
-_LOCKED = f"$2b${_COST}${'.' * 53}"
+LOCKED = f"$2b${_COST}${'.' * 53}"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -67,7 +67,7 @@ def hashes(names: Names, lab: str) -> dict[str, str]:
     return {
         host: _hash(names.passwords[name].get_secret_value(), host)
         if name in names.passwords
-        else _LOCKED
+        else LOCKED
         for name, target in names.targets.items()
         if target.login and (host := names.host(name, lab))
     }

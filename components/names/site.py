@@ -5,13 +5,14 @@ validation limits to letters, digits and ``. - _ ~ /``. Free text, such as a tit
 web page, where it is escaped.
 """
 
+import hashlib
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 
 from components.base.html_page import render
 from components.project import localhost
 
-from .login import USER, USER_PREFIX
+from .login import LOCKED, USER, USER_PREFIX
 from .proxy import Route
 
 Sites = Mapping[str, Sequence[Route]]
@@ -40,10 +41,21 @@ def caddyfile(
         certificate=certificate,
         logins=logins,
         user=USER,
+        probes={
+            host: _probe_name(host, logins.get(host, ""))
+            for host in sites
+            if logins.get(host) != LOCKED
+        },
         user_prefix=USER_PREFIX,
         no_wait=NO_WAIT_HEADER,
         plain_host=localhost.host if at_localhost else None,
     )
+
+
+def _probe_name(host: str, password_hash: str) -> str:
+    """Returns the name under which the proxy tells a hostname's HTTP status without its login.
+    Only somebody with the password or its hash can compute it."""
+    return f"{hashlib.sha256(f'{host} {password_hash}'.encode()).hexdigest()[:32]}.invalid"
 
 
 def public_caddyfile(sites: Sites, tunnels: str, logins: Mapping[str, str]) -> str:

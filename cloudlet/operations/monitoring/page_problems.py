@@ -23,6 +23,7 @@ from components.project.hints import hint
 from components.remote import logins, pace
 from components.remote.parallel import gather
 from components.remote.reasons import reason
+from components.remote.scripts import run_script
 from components.remote.ssh import Host, relay_command
 from components.remote.tunnel import copy
 
@@ -142,6 +143,12 @@ def _fault(lab: DeployedLab, address: str) -> str:
         return fault_of(
             address, partial(_connect_via_manager, lab.managers, "127.0.0.1"), authorization
         )
+    fault = _fault_as_visitor(lab, address)
+    host = _host_with_login(lab, address)
+    return _fault_behind_login(lab.managers, host) if host and not fault else fault
+
+
+def _fault_as_visitor(lab: DeployedLab, address: str) -> str:
     entry = address_of_page(lab.configured, address)
     phones = lab.configured.phones.values()
     inside = {lab.configured.floating_address, *(phone.address for phone in phones)}
@@ -149,6 +156,35 @@ def _fault(lab: DeployedLab, address: str) -> str:
         # This computer is in a different network, where the address may belong to a stranger.
         return fault_of(address, partial(_connect_via_manager, lab.managers, entry))
     return fault_of(address, partial(_connect_directly, entry))
+
+
+def _host_with_login(lab: DeployedLab, address: str) -> str:
+    """Returns the hostname of this URL if the proxy asks for a password there, or else ""."""
+    if (names := lab.configured.names) is None:
+        return ""
+    for name, target in names.targets.items():
+        host = names.host(name, lab.configured.name)
+        if target.login and address in (site.link(host, name, at) for at in (False, True)):
+            return host
+    return ""
+
+
+def _fault_behind_login(managers: Sequence[Host], host: str) -> str:
+    """Asks a manager's proxy for the status of the service, which needs no password. A proxy has
+    no probe for a hostname that admits nobody, or that `up` has not deployed."""
+
+    def read(manager: Host, seconds: float) -> str:
+        with logins.connect(manager) as session:
+            return run_script(session, "page_probes.sh", seconds=seconds)
+
+    try:
+        manager, probes = first_answer(managers, read, READ_TIMEOUT_SECONDS, "read its probes")
+    except OperationError:
+        return _NO_MANAGER
+    for name, probed, _ in map(str.split, probes.splitlines()):
+        if probed == host:
+            return fault_of(f"http://{name}", partial(_connect_via_manager, [manager], "127.0.0.1"))
+    return ""
 
 
 def _authorization(lab: DeployedLab, address: str) -> str:

@@ -65,8 +65,9 @@ def test_the_dev_labs_address_below_localhost_has_the_login_too(tmp_path):
         "phones": {"a": {"address": "10.213.1.11", "role": "manager"}},
     }
     lab = read(tmp_path, names={"wiki": LOGIN}, **dev, **PASSWORD)
-    text = lab.names.site.caddyfile
+    text, _, probe = lab.names.site.caddyfile.partition("# Probe: ")
     assert len(hashes(text)) == text.count("reverse_proxy wiki_web") == 2
+    assert probe.count("reverse_proxy wiki_web") == probe.count('respond ""') == 1
 
 
 def test_cloudlets_preview_says_that_up_creates_a_missing_password(tmp_path, monkeypatch):

@@ -32,6 +32,7 @@ IN_PYTHON = {
         swarm_api.leader_of
         receiver.read_inventory ensure.version_of golang._version stock_image.find_login
         sections._output_of cabled_phone.probe recover._refuse_with_quorum""",
+    "the value is the text of the fault": "page_problems._fault_behind_login",
     "only a registry's answer that the tag is missing is empty": "image_tags.digest",
     "the caller learns which phones have failed": """
         claiming.claim_reachable backup_status.collect_reports inventory.with_ages standby.ask
@@ -41,7 +42,7 @@ IN_PYTHON = {
     "`status` reports a configuration that does not load": "after_up._ask_for_copy",
     "it asks only the phones that have just answered": "on_phones.list_all",
     "a loop asks again": """
-        reboot._knows_all_nodes status.await_new_leader upgrade._members nftables._namespace_of
+        reboot._knows_all_nodes status.await_new_leader upgrade.members nftables._namespace_of
         backup_lineage.compare_restored switching.rescue needed_servers._is_ready""",
     "a later step needs the same phone or program, and reports its error": """
         postponed._ask password_changes.remember_repositories
