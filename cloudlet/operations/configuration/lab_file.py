@@ -21,6 +21,8 @@ SHOPS = {"original": "stacks/go_coffee.yml", "cloudlet": "stacks/shop/stack.yml"
 # PostgreSQL 18 would need a different path for its volume.
 _MAINTAINED_TAGS = "{POSTGRES_TAG: 17-alpine, RABBITMQ_TAG: 4-management-alpine}"
 NO_SHOP = "none"
+NTFY = "ntfy"
+ALERTS = (NTFY, "other")
 _PORTAINER = "portainer: {file: stacks/portainer.yml}"
 # Portainer's own HTTPS port, so that the password is encrypted from the proxy's phone on, too.
 _PORTAINER_NAME = 'portainer: "https://portainer_portainer:9443"'
@@ -53,6 +55,7 @@ class Answers:
     user: str = "cloudlet"
     key_file: str = "~/.ssh/id_ed25519"
     shop: str = "cloudlet"
+    alerts: str = ""
     # `new-lab` does not ask for these.
     has_maintained_tags: bool = False
     has_portainer: bool = True
@@ -94,6 +97,11 @@ QUESTIONS = {
         "(32-bit ARM only, loses items), or none?",
         "cloudlet, original or none",
     ),
+    "alerts": (
+        "Where should the lab send alerts: ntfy (an app for your own phone), other (email or a "
+        "webhook), or none?",
+        "ntfy, other or none",
+    ),
 }
 EXAMPLE = Answers(forget=("ut-public",))
 
@@ -126,23 +134,7 @@ def text(answers: Answers, name: str = "") -> str:
         *lines_of_wifi,
         f"  cloudlet:wifi: {{{wifi}}}",
     ]
-    if answers.has_portainer:
-        lines += ["  cloudlet:stacks:", f"    {_PORTAINER}"]
-    else:
-        lines += [
-            "  # For Portainer, a web page for Docker, write this line under cloudlet:stacks:",
-            f"  #   {_PORTAINER}",
-            "  # and this one under cloudlet:names:",
-            f"  #   {_PORTAINER_NAME}",
-        ]
-    if answers.shop != NO_SHOP:
-        tags = f", variables: {_MAINTAINED_TAGS}" if answers.has_maintained_tags else ""
-        lines += [
-            f"    # The original shop is {SHOPS['original']}. cloudlet's shop is "
-            f"{SHOPS['cloudlet']},",
-            "    # and needs the registry.",
-            f"    go_coffee: {{file: {SHOPS[answers.shop]}{tags}}}",
-        ]
+    lines += _stacks(answers)
     if answers.has_portainer and name:
         lines += [
             "  # HTTPS hostnames. Portainer has no other open port.",
@@ -176,6 +168,35 @@ def text(answers: Answers, name: str = "") -> str:
         f"  cloudlet:routing: {answers.routing}",
     ]
     return "\n".join(lines) + "\n" + ("" if name else _SECRETS)
+
+
+def _stacks(answers: Answers) -> list[str]:
+    lines: list[str] = []
+    if answers.has_portainer or answers.alerts:
+        lines.append("  cloudlet:stacks:")
+    if answers.alerts:
+        lines += [
+            "    # It sends alerts to the secret ALERTS_TO.",
+            "    monitoring: {file: stacks/monitoring.yml}",
+        ]
+    if answers.has_portainer:
+        lines.append(f"    {_PORTAINER}")
+    else:
+        lines += [
+            "  # For Portainer, a web page for Docker, write this line under cloudlet:stacks:",
+            f"  #   {_PORTAINER}",
+            "  # and this one under cloudlet:names:",
+            f"  #   {_PORTAINER_NAME}",
+        ]
+    if answers.shop != NO_SHOP:
+        tags = f", variables: {_MAINTAINED_TAGS}" if answers.has_maintained_tags else ""
+        lines += [
+            f"    # The original shop is {SHOPS['original']}. cloudlet's shop is "
+            f"{SHOPS['cloudlet']},",
+            "    # and needs the registry.",
+            f"    go_coffee: {{file: {SHOPS[answers.shop]}{tags}}}",
+        ]
+    return lines
 
 
 def addresses(answers: Answers) -> list[IPv4Address]:

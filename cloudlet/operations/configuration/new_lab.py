@@ -36,7 +36,7 @@ from components.project import public_passphrase
 from components.project.hints import hint, option_hint
 from components.storage.folders import secret_rules
 
-from . import lab_file, use, wifi_password
+from . import alerts_offer, lab_file, use, wifi_password
 from .lab_file import NO_SHOP, QUESTIONS, Answers
 
 PHONE_PASSWORD = "CLOUDLET_PHONE_PASSWORD"
@@ -80,12 +80,13 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
     _check_room(answers)
     answers = replace(answers, has_maintained_tags=answers.shop == "cloudlet" and _shop_has_tags())
     text = lab_file.text(answers, stack.name)
+    alerts_to = answers.alerts and alerts_offer.destination(answers.alerts)
     if answers.user == stock_image.USER and not os.environ.get(PHONE_PASSWORD):
         echo(
             f"A downloaded image has the public password {stock_pin.PUBLIC}. For such a "
             "phone, invent a better one now; `adopt` sets it."
         )
-    known = _secrets(answers)
+    known = _secrets(answers) | ({f"secrets.{alerts_offer.SECRET}": alerts_to} if alerts_to else {})
     if answers.has_portainer:
         # Its hostname needs this, and plain `pulumi up` cannot write the lab's file.
         known["authority"] = certificates.new_authority(stack.name, LOCAL, datetime.now(UTC))
@@ -118,6 +119,8 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
     if invents_passphrase:
         passphrase.offer_new(stack, os.environ[PASSPHRASES[0]])
     lab = "" if _offer_selection(stack.name, echo) else stack.name
+    if alerts_to:
+        echo(alerts_offer.next_steps(answers.alerts, alerts_to, lab))
     adopt = f"`{hint('adopt', phone='phone-1', stack=lab)}`"
     if not one:
         adopt = f"`{hint('adopt', all=True, stack=lab)}` (Linux only), or one at a time {adopt}"
@@ -191,6 +194,9 @@ def _answers(given: Mapping[str, str]) -> Answers:
     settled = ()
     if not given.keys() & {"phones", "shop"} and prompts.agrees(_OFFER):
         answers, settled = BEST_TRIED, ("phones", "forget", "shop")
+    elif given.keys() >= QUESTIONS.keys() - {"alerts"}:
+        # A script that answers all other questions may run on a terminal, too.
+        settled = ("alerts",)
     for field, (question, _) in QUESTIONS.items():
         alone = field == "address" and answers.phones == 1
         asked = "Address of the phone?" if alone else question
@@ -230,6 +236,9 @@ def _value(field: str, answer: str) -> Any:
             return tuple(name.strip() for name in answer.split(",") if name.strip())
         case "shop" if answer not in (*lab_file.SHOPS, NO_SHOP):
             raise OperationError(f"{answer!r} is not a shop; write {QUESTIONS['shop'][1]}")
+        case "alerts" if answer and answer not in lab_file.ALERTS:
+            # The answer may be an address with a password.
+            raise OperationError(f"for the alerts, write {QUESTIONS['alerts'][1]}")
         case _:
             return answer
 

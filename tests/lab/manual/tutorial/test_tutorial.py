@@ -92,6 +92,7 @@ def reader(lab, printed):
                 "Name of the wifi?": "cloudlet",
                 "User on the phones? [user]": "",
                 "Your SSH key?": KEY,
+                "send alerts": "",
                 "on the phones: ": INVENTED,
                 "wifi cloudlet: ": "my-secure-password",
                 "secrets: ": PASSPHRASE,

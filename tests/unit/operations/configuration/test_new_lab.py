@@ -13,7 +13,7 @@ import yaml
 
 from cloudlet.lab_file import lab_drafts
 from cloudlet.operations import prompts
-from cloudlet.operations.configuration import lab_file, new_lab
+from cloudlet.operations.configuration import alerts_offer, lab_file, new_lab
 from cloudlet.operations.configuration.lab_file import Answers
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
@@ -188,6 +188,51 @@ def test_a_person_who_presses_enter_needs_no_lab_in_the_next_commands(stack, mon
     press_enter(monkeypatch)
     assert make(stack).endswith("`make adopt PHONE=phone-1`. At the end, run `make up`")
     assert selected_lab() == "school"
+
+
+@pytest.mark.parametrize("first", ["yes", "no"], ids=["best tried", "with Portainer"])
+def test_one_answer_gives_a_lab_alerts_under_a_topic_that_nobody_guesses(stack, monkeypatch, first):
+    answers = {"Begin": first, "Where": "ntfy"}
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: True, raising=False)
+    monkeypatch.setattr(prompts.sys.stdout, "isatty", lambda: True, raising=False)
+    monkeypatch.setattr("builtins.input", lambda prompt: answers.get(prompt.split()[0], ""))
+    told = make(stack)
+    address = stack.__dict__["kept"]["cloudlet:secrets.ALERTS_TO"]
+    topic = address.removeprefix("https://ntfy.sh/").removesuffix("?template=alertmanager")
+    assert len(topic) > 20
+    assert f"subscribe to the topic {topic}." in told
+    assert topic not in stack.file.read_text() + alerts_offer.destination("ntfy")
+    lab = config.load(values(stack.file.read_text()) | SECRETS, root=ROOT)
+    assert list(lab.stacks["monitoring"].files) == [ROOT / "stacks" / "monitoring.yml"]
+
+
+@pytest.mark.parametrize("kind", ["ntfy", "other"])
+def test_a_script_gets_alerts_without_their_address_in_its_log(stack, monkeypatch, kind):
+    mail = "smtp://me@example.org:it's: @home@smtp.example.org:587"
+    monkeypatch.setenv(alerts_offer.VARIABLE, mail)
+    told = make(stack, {"alerts": kind})
+    address = stack.__dict__["kept"]["cloudlet:secrets.ALERTS_TO"]
+    assert (address == mail) == (kind == "other")
+    assert "make alert-test STACK=school" in told
+    assert not [part for part in ("@home", "cloudlet-") if part in told]
+
+
+@pytest.mark.parametrize("kind", ["other", "smtp://me:hunter2"])
+def test_a_wrong_destination_is_refused_without_being_printed(stack, monkeypatch, kind):
+    monkeypatch.setenv(alerts_offer.VARIABLE, "smtp://me:hunter2")
+    with pytest.raises(OperationError, match="alerts") as caught:
+        make(stack, {"alerts": kind})
+    assert "hunter2" not in str(caught.value)
+    assert not stack.file.exists()
+
+
+def test_a_script_that_answers_all_other_questions_is_not_asked_for_alerts(stack, monkeypatch):
+    asked = press_enter(monkeypatch)
+    given = {field: example for field, (_, example) in new_lab.QUESTIONS.items()}
+    del given["alerts"]
+    make(stack, given | {"shop": "none"})
+    assert not [question for question in asked if "alerts" in question]
+    assert "monitoring" not in stack.file.read_text()
 
 
 def test_a_class_is_told_its_managers_and_how_to_adopt_all_phones(stack):
