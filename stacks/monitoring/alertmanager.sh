@@ -16,8 +16,7 @@ smtp://*@*:*@*)
         from: $(quoted "${login%%:*}")
         smarthost: $(quoted "${to##*@}")
         auth_username: $(quoted "${login%%:*}")
-        auth_password: $(quoted "${login#*:}")
-        send_resolved: true"
+        auth_password: $(quoted "${login#*:}")"
 	# At this port, Alertmanager encrypts from the start. require_tls would demand STARTTLS as well.
 	[ "${to##*:}" != 465 ] || receiver="$receiver
         require_tls: false"
@@ -25,10 +24,12 @@ smtp://*@*:*@*)
 http://* | https://*)
 	# ntfy refuses a message above 4 KiB.
 	case $to in
-	*[?\&]template=alertmanager* | *[?\&]tpl=alertmanager*) limit=', max_alerts: 6' ;;
+	*[?\&]template=alertmanager* | *[?\&]tpl=alertmanager*) limit='max_alerts: 6' ;;
 	*) limit='' ;;
 	esac
-	receiver="webhook_configs: [{url: $(quoted "$to")$limit}]"
+	receiver="webhook_configs:
+      - url: $(quoted "$to")
+        $limit"
 	;;
 *)
 	echo "ALERTS_TO must be an address with https:// or http://, or smtp://ADDRESS:PASSWORD@SERVER:PORT;" \
@@ -54,10 +55,18 @@ route:
   repeat_interval: 12h
   routes:
     - {matchers: [alertname = LabLives], receiver: outside, group_wait: 0s, group_interval: 1m, repeat_interval: 4m}
+    - {matchers: ['alertname =~ "Updates.*|ReleaseEnded"'], repeat_interval: 7d}
+    - {matchers: [alertname = TestAlert], receiver: cloudlet-test, group_by: [test], group_wait: 0s}
 receivers:
   - name: owner
     $receiver
+        send_resolved: true
   - name: outside
     $outside
+  - name: cloudlet-test
+    $receiver
+        send_resolved: false
 END
-exec alertmanager --config.file="$config" --storage.path=/dev/shm --cluster.listen-address=
+# Alertmanager repeats a message when it has forgotten it. `make alert-test` reads the counters of its receiver.
+exec alertmanager --config.file="$config" --storage.path=/dev/shm --cluster.listen-address= \
+	--data.retention=192h --enable-feature=receiver-name-in-metrics

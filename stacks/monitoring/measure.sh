@@ -1,5 +1,6 @@
 # Starts node exporter, and measures beside it, once a minute, what node exporter cannot see:
-# the battery, the wifi's signal, the clock, heat, the wear of the flash, copies of volumes, jobs, and what this phone reaches.
+# the battery, the wifi's signal, the clock, heat, the wear of the flash, copies of volumes, jobs, updates, and what this
+# phone reaches.
 # Node exporter reads the results from a file in memory.
 # shellcheck shell=sh
 set -u
@@ -69,6 +70,53 @@ phones_found() {
 		awk '/^Name/ { found = 1 } found && /^Address/ { n++ } END { print "cloudlet_phones_found", n + 0 }'
 }
 
+# copy_failure NAME. The phone's own reason may quote restic or a backup command, and so a password or a file's name.
+# An alert leaves the lab, so it gets only the words below, and the names of phones.
+copy_failure() {
+	awk -v name="$1" '
+		function at_place(text) {
+			if (text ~ /^it does not answer, or refuses/) return "does not answer, or refuses the SSH key"
+			if (text ~ /^it does not answer|^the connection broke/) return silent
+			if (text ~ /^its disk is full/) return "has a full disk"
+			if (text ~ /^it cannot write/) return "has a read-only, damaged or full disk"
+			if (text ~ /^its host key has changed/) return "has a new host key"
+			if (text ~ /^it refuses|^it does not let/) return "refuses access"
+			if (text ~ /^its bucket does not exist/) return "lacks the bucket"
+			if (text ~ /^its copies are locked/) return "has locked backups"
+			if (text ~ /^the password is wrong/) return "has backups with a different password"
+			if (text ~ /^a copy there is damaged|damaged config or key/) return "has a damaged backup"
+		}
+		function on_phone(text) {
+			if (text ~ /the command that copies/) return "its backup command has failed"
+			if (text ~ /^the disk of .* is full/) return "its own phone has a full disk"
+			if (text ~ /^restic took too long/) return "restic took too long, or was killed"
+			if (text ~ /^Docker /) return "Docker has failed"
+			if (text ~ /took too long, so|was not paused|pause has failed/) return "its services could not be paused long enough"
+			if (text ~ /^an update of /) return "an update began meanwhile"
+			if (text ~ /^there is no second phone/) return "it has no destination"
+		}
+		function add(words) { if (words != "" && !seen[words]++ && count++ < 2) reason = reason (count > 1 ? "; " : "") words }
+		BEGIN { silent = "does not answer" }
+		FILENAME == ARGV[1] { is_phone[$1] = $2 ~ /^sftp:\/\/cloudlet-copies@/; next }
+		/^places=./ { has_copy = 1 }
+		sub(/^failed=/, "") { parts = split($0, part, "; ") }
+		END {
+			for (i = 1; i <= parts; i++) {
+				text = part[i]
+				place = substr(text, 1, index(text, ": ") - 1)
+				is_place = place in is_phone
+				if (is_place) text = substr(text, length(place) + 3)
+				words = is_place ? at_place(text) : ""
+				# That phone has an alert of its own.
+				if (words == silent && is_phone[place] && has_copy) continue
+				if (words != "") words = (is_phone[place] ? place : "the backup server") " " words
+				else words = on_phone(text)
+				add(words == "" && (is_place || i == 1) ? "an error that only `make status` shows" : words)
+			}
+			if (count) print "cloudlet_copy_failed{volume=\"" name "\",reason=\"" reason "\"} 1"
+		}' "$copies/places" "$copies/status/$1"
+}
+
 copy_ages() {
 	[ -s "$copies/in_use" ] || return 0
 	now=$(date +%s)
@@ -82,6 +130,7 @@ copy_ages() {
 		# Where no copy was made yet, the time counts from the setup.
 		echo "cloudlet_copy_age_periods{volume=\"$name\"}" \
 			$(((now - ${made:-$setup}) / every))
+		copy_failure "$name"
 	done <"$copies/in_use"
 }
 
@@ -119,7 +168,18 @@ certificate_days() {
 	echo "cloudlet_certificate_days_left $(((expires - $(date +%s)) / 86400))"
 }
 
-# Prints a line for each page: the phone that has it, its address, the port and the title.
+# From what the phone's daily check has recorded.
+updates() {
+	cat /host/var/lib/cloudlet/packages/state /host/var/lib/cloudlet/packages/release 2>/dev/null |
+		awk -F = -v now="$(date +%s)" -v today="$(date -u +%F)" '
+		function days(since) { return since == "" ? 0 : int((now - since) / 86400) }
+		$1 == "packages_oldest" { print "cloudlet_updates_pending_days", days($2) }
+		$1 == "packages_known" { print "cloudlet_updates_unchecked_days", days($2) }
+		$1 == "release_name" { name = $2; gsub(/["\\]/, "", name) }
+		$1 == "release_ends" && $2 != "" && $2 "" < today "" { print "cloudlet_release_ended{release=\"" name "\"} 1" }'
+}
+
+# Prints a line for each page: the phone that has it, its address, the service, the port and the title.
 pages() {
 	prometheus 'up{job="tasks",state="running",address!=""}' | sed 's/{"metric":/\n/g' | awk '
 		function value(name) {
@@ -135,18 +195,42 @@ pages() {
 				sub(/[^0-9].*/, "", port)
 				# Node exporter refuses the whole file for one wrong escape.
 				gsub(/\\/, "", part[4])
-				print value("phone"), value("address"), port, part[4]
+				print value("phone"), value("address"), value("service"), port, part[4]
 			}
-		}'
+		}' | sort -u
+}
+
+# http_status SECONDS URL [OPTION...]: prints that of the first answer, or nothing
+http_status() { wget -S -O /dev/null -T "$@" 2>&1 | awk '$1 ~ /^HTTP\// && $2 ~ /^[0-9]+$/ { print $2; exit }'; }
+
+# report_page TITLE PHONE SERVICE STATUS
+report_page() {
+	echo "cloudlet_page_answers{page=\"$1\",on=\"$2\"} $((${4:-0} > 0))"
+	[ -z "$4" ] || echo "cloudlet_page_status{page=\"$1\",on=\"$2\",service=\"$3\"} $4"
 }
 
 pages_answer() {
 	own=$(cat /host/var/lib/cloudlet/name 2>/dev/null)
-	pages | while read -r phone address port title; do
-		[ "$phone" != "$own" ] || continue
-		# Any answer will do, also one that asks for a password.
-		answers=$(wget -S -T 5 -O /dev/null "http://$address:$port/" 2>&1 | grep -c -m 1 HTTP/)
-		echo "cloudlet_page_answers{page=\"$title\",on=\"$phone\"} $answers"
+	pages | while read -r phone address service port title; do
+		status=$(http_status 5 "http://$address:$port/")
+		# Only a different phone can tell whether the network reaches the page.
+		if [ "$phone" = "$own" ]; then
+			report_page "$title" "$phone" "$service" "$status" | sed 1d
+		else
+			report_page "$title" "$phone" "$service" "$status"
+		fi
+	done
+}
+
+# On a manager, the proxy has a secret name for each hostname, which tells the service's status without its login.
+hostnames_answer() {
+	names=/host/var/lib/cloudlet/names
+	[ -e "$names/Caddyfile" ] || return 0
+	own=$(cat /host/var/lib/cloudlet/name 2>/dev/null)
+	gateway=$(ip route | awk '$1 == "default" { print $3; exit }')
+	sed -n 's/^# Probe: //p' "$names/Caddyfile" | while read -r probe host service; do
+		[ ! -e "$names/stopped/$service" ] || continue
+		report_page "$host" "$own" "$service" "$(http_status 20 "http://$gateway/" --header "Host: $probe")"
 	done
 }
 
@@ -161,7 +245,9 @@ measure() {
 	standbys
 	scheduled_jobs
 	certificate_days
+	updates
 	pages_answer
+	hostnames_answer
 }
 
 keep_measuring() {

@@ -70,6 +70,22 @@ groups:
         annotations:
           summary: "{{ $labels.phone }}: {{ $value | humanizePercentage }} of the disk at {{ $labels.mountpoint }} is free. Remove files, or images with `docker image prune -a`."
 
+      # `make status` has the same number of days.
+      - alert: UpdatesPending
+        expr: cloudlet_updates_pending_days >= 30
+        annotations:
+          summary: "{{ $labels.phone }} has lacked updates for {{ $value }} days. `make upgrade LIST=1` lists them, and `make upgrade` installs them."
+
+      - alert: UpdatesUnknown
+        expr: cloudlet_updates_unchecked_days >= 30
+        annotations:
+          summary: "{{ $labels.phone }} could not look for updates for {{ $value }} days. `make upgrade LIST=1` shows the reason."
+
+      - alert: ReleaseEnded
+        expr: cloudlet_release_ended == 1
+        annotations:
+          summary: "{{ $labels.phone }} runs {{ $labels.release }}, which gets no more security updates. Upgrade the phone to the next release."
+
   - name: services
     rules:
       - alert: ServiceDown
@@ -106,7 +122,19 @@ groups:
         expr: max by (page, on) (cloudlet_page_answers) == 0
         for: 3m
         annotations:
-          summary: "{{ $labels.page }} on {{ $labels.on }} answers no other phone. Look whether the service is well, and whether a firewall blocks its port."
+          summary: "{{ $labels.page }} on {{ $labels.on }} does not answer. Look whether the service is well, and whether a firewall blocks its port."
+
+      - alert: PageFails
+        # A service without a running task has an alert of its own.
+        expr: max by (page, service) (cloudlet_page_status) >= 500 and on (service) up{job="tasks", state="running"}
+        for: 3m
+        annotations:
+          summary: "{{ $labels.page }} answers with HTTP {{ $value }}. `make logs SERVICE={{ $labels.service }}` may show the reason."
+
+      - alert: CopyFailed
+        expr: cloudlet_copy_failed == 1
+        annotations:
+          summary: "{{ $labels.phone }}: a backup of the volume {{ $labels.volume }} has failed: {{ $labels.reason }}."
 
       - alert: CopyLate
         expr: cloudlet_copy_age_periods >= 2

@@ -50,6 +50,8 @@ def run(lab: Lab, line: str) -> None:
             lab.up().ok()
         case ["make", "logs", service]:
             lab.operations("logs", service.partition("=")[2], "--no-follow").ok()
+        case ["make", "upgrade", "LIST=1"]:
+            lab.operations("upgrade", "--list").ok()
         case ["make", "drill-reboot", phone]:
             lab.operations("drill-reboot", "--yes", phone.partition("=")[2]).ok()
         case ["make", target, *variables]:

@@ -22,12 +22,15 @@ COMPUTER = LabNames(name=NAME).gateway
 @dataclass(frozen=True, kw_only=True)
 class Owner:
     """``told``: the alerts that came to ``address``, each with its phone or service. ``signs`` is
-    one word for each life sign that came to ``outside``. With ``refuses``, life signs fail."""
+    one word for each life sign that came to ``outside``. With ``refuses``, life signs fail, and
+    with ``refuses_tests``, test alerts. ``texts`` are the summaries of ``told``."""
 
     address: str
     told: set[tuple[str, str]] = field(default_factory=set)
     signs: list[str] = field(default_factory=list)
+    texts: list[str] = field(default_factory=list)
     refuses: Event = field(default_factory=Event)
+    refuses_tests: Event = field(default_factory=Event)
 
     @property
     def outside(self) -> str:
@@ -51,7 +54,11 @@ def webhook() -> Iterator[Owner]:
                     continue
                 place = labels.get("phone") or labels.get("service") or labels["on"]
                 owner.told.add((labels["alertname"], place))
-            self.send_response(404 if self.path != "/" and owner.refuses.is_set() else 200)
+                owner.texts.append(alert["annotations"]["summary"])
+            is_refused = (self.path != "/" and owner.refuses.is_set()) or (
+                message["receiver"] == "cloudlet-test" and owner.refuses_tests.is_set()
+            )
+            self.send_response(404 if is_refused else 200)
             self.end_headers()
 
         def log_message(self, format: str, *args: object) -> None:  # noqa: A002  (its name there)

@@ -38,7 +38,8 @@ _SHORT_TIMERS = (
 )
 
 
-def _copy_stack(folder):
+def copy_stack(folder):
+    """Returns the files of the stack `monitoring`, with short timers."""
     configs = shutil.copytree(ROOT / "stacks/monitoring", folder / "monitoring")
     stack = shutil.copy(ROOT / "stacks/monitoring.yml", folder)
     for name, usual, short in () if CALM_SECONDS else _SHORT_TIMERS:
@@ -59,7 +60,7 @@ def watching(lab, name, owner):
     hourly.write_text(HOURLY)
     stacks = {
         name: {"files": [STILL, str(hourly)]},
-        f"{name}_monitoring": {"files": _copy_stack(lab.folder / name)},
+        f"{name}_monitoring": {"files": copy_stack(lab.folder / name)},
     }
     change_settings(lab, stacks=stacks, backup={"every": "12h"})
     for key, value in (("ALERTS_TO", owner.address), ("LIFE_SIGNS_TO", owner.outside)):

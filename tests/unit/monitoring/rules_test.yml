@@ -171,7 +171,7 @@ tests:
         exp_alerts:
           - exp_labels: {page: RabbitMQ, "on": phone-1}
             exp_annotations:
-              summary: RabbitMQ on phone-1 answers no other phone. Look whether the service is well, and whether a firewall blocks its port.
+              summary: RabbitMQ on phone-1 does not answer. Look whether the service is well, and whether a firewall blocks its port.
       - alertname: CopyLate
         eval_time: 6m
         exp_alerts:
@@ -183,6 +183,61 @@ tests:
         exp_alerts:
           - exp_annotations:
               summary: The lab lives.
+
+  - name: a page with a server error, beside a missing page, a short error, and a service that is down
+    interval: 30s
+    input_series:
+      - {series: 'up{job="tasks", phone="phone-1", service="wiki_web", state="running"}', values: 1x20}
+      - {series: 'up{job="tasks", phone="phone-2", service="wiki_web", state="running"}', values: 1x20}
+      - {series: 'up{job="tasks", phone="phone-1", service="shop_web", state="running"}', values: 1x20}
+      - {series: 'up{job="tasks", phone="phone-1", service="blog_web", state="ready"}', values: 1x20}
+      - {series: 'cloudlet_page_status{phone="phone-1", page="wiki.local", service="wiki_web"}', values: 500x20}
+      - {series: 'cloudlet_page_status{phone="phone-2", page="wiki.local", service="wiki_web"}', values: 500x20}
+      - {series: 'cloudlet_page_status{phone="phone-1", page="api.local", service="shop_web"}', values: 404x20}
+      - {series: 'cloudlet_page_status{phone="phone-1", page="shop.local", service="shop_web"}', values: 200x4 503x15}
+      - {series: 'cloudlet_page_status{phone="phone-1", page="blog.local", service="blog_web"}', values: 502x20}
+    alert_rule_test:
+      - alertname: PageFails
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {page: wiki.local, service: wiki_web}
+            exp_annotations:
+              summary: wiki.local answers with HTTP 500. `make logs SERVICE=wiki_web` may show the reason.
+
+  - name: a failed backup and outdated phones, without a wait
+    interval: 30s
+    input_series:
+      - {series: 'cloudlet_copy_failed{phone="phone-1", volume="shop_data", reason="phone-2 has a full disk"}', values: 1x2}
+      - {series: 'cloudlet_updates_pending_days{phone="phone-1"}', values: 29x2}
+      - {series: 'cloudlet_updates_pending_days{phone="phone-2"}', values: 30x2}
+      - {series: 'cloudlet_updates_unchecked_days{phone="phone-1"}', values: 30x2}
+      - {series: 'cloudlet_updates_unchecked_days{phone="phone-2"}', values: 29x2}
+      - {series: 'cloudlet_release_ended{phone="phone-3", release="postmarketOS v25.12"}', values: 1x2}
+    alert_rule_test:
+      - alertname: CopyFailed
+        eval_time: 0s
+        exp_alerts:
+          - exp_labels: {phone: phone-1, volume: shop_data, reason: phone-2 has a full disk}
+            exp_annotations:
+              summary: "phone-1: a backup of the volume shop_data has failed: phone-2 has a full disk."
+      - alertname: UpdatesPending
+        eval_time: 0s
+        exp_alerts:
+          - exp_labels: {phone: phone-2}
+            exp_annotations:
+              summary: phone-2 has lacked updates for 30 days. `make upgrade LIST=1` lists them, and `make upgrade` installs them.
+      - alertname: UpdatesUnknown
+        eval_time: 0s
+        exp_alerts:
+          - exp_labels: {phone: phone-1}
+            exp_annotations:
+              summary: phone-1 could not look for updates for 30 days. `make upgrade LIST=1` shows the reason.
+      - alertname: ReleaseEnded
+        eval_time: 0s
+        exp_alerts:
+          - exp_labels: {phone: phone-3, release: postmarketOS v25.12}
+            exp_annotations:
+              summary: phone-3 runs postmarketOS v25.12, which gets no more security updates. Upgrade the phone to the next release.
 
   - name: a certificate that expires on one manager
     interval: 30s

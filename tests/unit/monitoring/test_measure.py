@@ -10,6 +10,9 @@ from pathlib import Path
 
 import pytest
 
+from components.names import site
+from components.names.proxy import Route
+from components.remote import shell
 from tests.support.needed_programs import needed
 
 pytestmark = pytest.mark.integration
@@ -20,11 +23,12 @@ TASKS = [
     {
         "phone": "phone-1",
         "address": "10.0.0.1",
+        "service": "shop_web",
         "page_8888": "The <shop>",
         "page_15672": 'Rab"bitMQ',
     },
     {"phone": "phone-2", "address": "10.0.0.2", "service": "web"},
-    {"phone": "phone-3", "address": "10.0.0.3", "page_9000": "Portainer"},
+    {"phone": "phone-3", "address": "10.0.0.3", "service": "portainer", "page_9000": "Portainer"},
 ]
 
 
@@ -163,6 +167,7 @@ def test_a_phone_reports_what_node_exporter_cannot_see(container: Container) -> 
     container.program(
         "wget",
         f"case $* in *'time()'*) echo '{scalar}' ;; *api*) echo '{answer(*TASKS)}' ;;\n"
+        "*10.0.0.3:9000*) echo '  HTTP/1.1 500 Internal Server Error' >&2; exit 1 ;;\n"
         "*10.0.0.1:8888*) echo '  HTTP/1.1 401 Unauthorized' >&2; exit 1 ;; *) exit 1 ;; esac",
     )
     container.write("sys/block/mmcblk0/device/life_time", "0x02 0x0a\n")
@@ -177,8 +182,100 @@ def test_a_phone_reports_what_node_exporter_cannot_see(container: Container) -> 
         "cloudlet_flash_worn_percent 100",
         "cloudlet_phones_found 2",
         'cloudlet_copy_age_periods{volume="shop_data@phone-3"} 3',
-        'cloudlet_page_answers{page="The <shop>",on="phone-1"} 1',
         'cloudlet_page_answers{page="Rab",on="phone-1"} 0',
+        'cloudlet_page_answers{page="The <shop>",on="phone-1"} 1',
+        'cloudlet_page_status{page="The <shop>",on="phone-1",service="shop_web"} 401',
+        'cloudlet_page_status{page="Portainer",on="phone-3",service="portainer"} 500',
+    ]
+
+
+def test_a_manager_asks_its_own_proxy_for_each_hostname_that_is_not_stopped(container):
+    sites = {
+        f"{name}.local": [Route(name=name, service=f"{name}_web", port=80, title="")]
+        for name in ("wiki", "hung", "off")
+    }
+    text = site.caddyfile("lab.local", sites, logins={})
+    (wiki,) = re.findall(r"# Probe: (\S+) wiki", text)
+    container.write("var/lib/cloudlet/names/Caddyfile", text)
+    container.write("var/lib/cloudlet/names/stopped/off_web", "")
+    container.write("var/lib/cloudlet/name", "phone-1\n")
+    for name in ("nmcli", "nslookup"):
+        container.program(name, "exit 1")
+    container.program("ip", "echo 'default via 172.18.0.1 dev eth1'")
+    container.program(
+        "wget", f"case $* in *//172.18.0.1/*'Host: {wiki}') echo '  HTTP/1.1 503 No' >&2 ;; esac"
+    )
+    assert [line for line in measured(container) if "_page_" in line] == [
+        'cloudlet_page_answers{page="wiki.local",on="phone-1"} 1',
+        'cloudlet_page_status{page="wiki.local",on="phone-1",service="wiki_web"} 503',
+        'cloudlet_page_answers{page="hung.local",on="phone-1"} 0',
+    ]
+
+
+def backup_alert(container, failed, places=""):
+    """The reason in the alert for a backup's status, or None."""
+    copies = "var/lib/cloudlet/copies"
+    phones = "".join(f"phone-{n} sftp://cloudlet-copies@10.0.0.{n}/volumes\n" for n in (2, 3, 4))
+    container.write(f"{copies}/places", f"nas.example sftp://me@nas.example/private\n{phones}")
+    container.write(f"{copies}/settings", "EVERY=100\n")
+    container.write(f"{copies}/in_use", "data data\n")
+    container.write(f"{copies}/status/data", f"tried=9\nmade=7\nplaces={places}\nfailed={failed}\n")
+    script = (FILES / "measure.sh").read_text().partition("\nkeep_measuring &")[0]
+    printed = container.run(f"{script}\ncopy_ages\n")
+    found = re.search(r'(?m)^cloudlet_copy_failed\{volume="data",reason="([^"]*)"\} 1$', printed)
+    return found and found[1]
+
+
+UNKNOWN = "an error that only `make status` shows"
+
+
+@pytest.mark.parametrize(
+    ("failed", "places", "reason"),
+    [
+        ("", "phone-2", None),
+        ("phone-2: it does not answer", "phone-3", None),
+        ("phone-2: it does not answer", "", "phone-2 does not answer"),
+        ("nas.example: it does not answer", "phone-3", "the backup server does not answer"),
+        ("phone-2: its disk is full, or would be: it has 3 MB", "", "phone-2 has a full disk"),
+        ('phone-2: Fatal: "hunter2"; hunter2: it refuses \\', "", UNKNOWN),
+        ("hunter2: its disk is full", "phone-3", UNKNOWN),
+        (
+            "; ".join(f"phone-{n}: hunter2 the command that copies data failed" for n in (2, 3)),
+            "",
+            "its backup command has failed",
+        ),
+        (
+            "phone-2: its disk is full; phone-3: its copies are locked; the lock; phone-4: other",
+            "",
+            "phone-2 has a full disk; phone-3 has locked backups",
+        ),
+    ],
+)
+def test_a_failed_backup_has_its_cause_and_none_of_its_text(container, failed, places, reason):
+    assert backup_alert(container, failed, places) == reason
+
+
+def test_an_alert_knows_each_reason_that_a_phone_gives_for_restic(container):
+    script = shell.text("include/restic.sh")
+    functions = re.findall(r"(?ms)^(?:refusal|reason)\(\) \{$.*?^\}$", script)
+    reasons = re.findall(r'echo "([a-z].*)"', "".join(functions))
+    reasons += re.findall(r"""(?m)^(?:DAMAGED|CANNOT_WRITE|UNOPENABLE)=.(.*).$""", script)
+    assert len(reasons) > 15
+    assert not [it for it in reasons if backup_alert(container, f"phone-2: {it}") == UNKNOWN]
+
+
+@pytest.mark.parametrize(("ends", "has_ended"), [("2001-01-31", 1), ("2999-01-31", 0), ("", 0)])
+def test_a_phone_reports_the_age_of_its_updates_and_of_its_last_check(container, ends, has_ended):
+    for name in ("nmcli", "wget", "nslookup"):
+        container.program(name, "exit 1")
+    known, oldest = (f"{time.time() - days * 86400:.0f}" for days in (2.5, 31.5))
+    folder = "var/lib/cloudlet/packages"
+    container.write(f"{folder}/state", f"packages_known={known}\npackages_oldest={oldest}\n")
+    container.write(f"{folder}/release", f'release_name=Old "OS"\nrelease_ends={ends}\n')
+    assert measured(container)[1:] == [
+        "cloudlet_updates_unchecked_days 2",
+        "cloudlet_updates_pending_days 31",
+        *['cloudlet_release_ended{release="Old OS"} 1'] * has_ended,
     ]
 
 

@@ -84,7 +84,6 @@ def started(
                         "smarthost": "smtp.example.org:587",
                         "auth_username": "me@example.org",
                         "auth_password": "it's: @home",
-                        "send_resolved": True,
                     }
                 ]
             },
@@ -92,13 +91,15 @@ def started(
     ],
 )
 def test_messages_go_where_the_one_setting_says(
-    tmp_path: Path, address: str, receiver: dict[str, object]
+    tmp_path: Path, address: str, receiver: dict[str, list[dict[str, object]]]
 ) -> None:
     done = started(tmp_path, address)
     assert done.returncode == 0, done.stderr
+    ((kind, (settings,)),) = receiver.items()
     assert yaml.safe_load(done.stdout)["receivers"] == [
-        {"name": "owner", **receiver},
+        {"name": "owner", kind: [settings | {"send_resolved": True}]},
         {"name": "outside"},
+        {"name": "cloudlet-test", kind: [settings | {"send_resolved": False}]},
     ]
 
 
@@ -139,7 +140,7 @@ def test_an_address_outside_hears_only_that_the_lab_lives(tmp_path: Path) -> Non
     written = yaml.safe_load(done.stdout)
     (outside,) = written["receivers"][1]["webhook_configs"]
     assert outside == {"url": "https://hc.example.org/it's-me", "send_resolved": False}
-    (route,) = written["route"]["routes"]
+    (route,) = [it for it in written["route"]["routes"] if it.get("receiver") == "outside"]
     assert (route["matchers"], route["receiver"]) == (["alertname = LabLives"], "outside")
 
 

@@ -147,7 +147,11 @@ class TestAWatchedLab:
             "cloudlet_flash_worn_percent": {"phone-1"},
             "cloudlet_copy_age_periods": {"phone-4", holder(watched, "prometheus")},
             "cloudlet_page_answers": set(PHONES) - {"phone-1"},
+            # These exist only during their fault.
+            "cloudlet_copy_failed": set(),
+            "cloudlet_release_ended": set(),
         }
+        watched.operations("upgrade", "--list").ok()
         for query in sorted(queries()):
             wanted = of_some.get(query, set(PHONES))
             assert wait_for(
