@@ -10,7 +10,7 @@ lazy from cloudlet.operations.phones.upgrade import upgrade
 
 @command(Section.PHONES)
 @click.argument("phone", default="", shell_complete=completers.phones)
-@click.option("--list", "only_list", is_flag=True, help="Only list the pending updates.")
+@click.option("--list", "show", is_flag=True, help="Only list the pending updates.")
 @click.option(
     "--unattended",
     is_flag=True,
@@ -20,13 +20,13 @@ lazy from cloudlet.operations.phones.upgrade import upgrade
 @options.yes
 @options.stack
 def run(
-    phone: str, only_list: bool, unattended: bool, seconds: float | None, yes: bool, stack: str
+    phone: str, show: bool, unattended: bool, seconds: float | None, yes: bool, stack: str
 ) -> int:
     """Upgrade the system packages, one phone at a time.
 
     The command first drains the phone: it moves all tasks off that phone.
     """
-    if only_list:
+    if show:
         pending.show(prepare.reach(stack, phone=phone), phone, echo)
         return 0
     if unattended:

@@ -141,6 +141,6 @@ def test_an_idle_phone_skips_rounds_only_while_all_is_well(filled, pid, event, p
         command sleep 9 >/dev/null 2>&1 & task=$!
         sleep() {{ :; }}
         wait() {{ pauses=$((pauses + 1)); [ $pauses != 3 ] || {{ {event}; }}; }}
-        await_round {pid}; echo $pauses; kill $task
+        await_round {pid} /{RESERVE}; echo $pauses; kill $task
     """
     assert filled.sh(filled.text(calling(PROGRAM, driver))).stdout == f"{pauses}\n"
