@@ -130,7 +130,8 @@ class Follower:
         the owner has chosen the hour of the reboots."""
         last = self._load()
         self._save(replace(last, has_failed_upgrade=True))
-        status = self._cloudlet("upgrade", mutex, options=())
+        # A signal may leave a phone drained, and no round finishes that.
+        status = self._cloudlet("upgrade", mutex, options=(), if_killed=1)
         if status == os.EX_TEMPFAIL:
             self._save(last)
         else:
@@ -192,12 +193,14 @@ class Follower:
         pip = [sys.executable, "-m", "pip", "install", "--quiet", "--requirement", requirement.FILE]
         return self._call(pip, mutex)
 
-    def _cloudlet(self, command: str, mutex: int, options: Sequence[str]) -> int:
+    def _cloudlet(
+        self, command: str, mutex: int, options: Sequence[str], if_killed: int = os.EX_TEMPFAIL
+    ) -> int:
         words = [command, "--unattended", "--stack", self.stack.name, *options]
         self.echo(f"{self.stack.name}: running `{command}`")
         status = self._call([sys.executable, "-m", "cloudlet", *words], mutex)
         # A signal is no fault of the commit.
-        return status if 0 <= status < SIGNALLED else os.EX_TEMPFAIL
+        return status if 0 <= status < SIGNALLED else if_killed
 
     def _call(self, command: Sequence[str], mutex: int) -> int:
         # If only this process is killed, the next round must still wait for the command.

@@ -205,6 +205,11 @@ def test_no_round_repeats_an_upgrade_unasked_and_a_failed_one_stays_reported(sit
     assert [site.round("--upgrade-phones"), site.round()] == [(0, ["2 upgrade"]), (0, [])]
 
 
+def test_a_killed_upgrade_stays_reported_because_its_phone_may_be_drained(site):
+    site.does(upgrade="exit 137")
+    assert [site.round("--upgrade-phones"), site.round()] == [(1, ["1 upgrade"]), (1, [])]
+
+
 def test_an_interrupted_update_does_not_deploy_a_failed_commit_again(site):
     site.does(up="exit 1", update="exit 75")
     site.push()
