@@ -25,6 +25,8 @@ _COUNTER: Final = re.compile(
     re.MULTILINE,
 )
 _URL: Final = re.compile(r"\b[a-z]+://[^\s\"\\]+")
+# The body of a refusal may quote the path without its server.
+_BODY: Final = re.compile(r"(status code \d+):.*")
 DELIVERY_TIMEOUT_SECONDS: Final = 60.0
 # Alertmanager repeats a request at once, and a second one may succeed.
 RETRY_SECONDS: Final = 5.0
@@ -61,7 +63,8 @@ class _Alertmanager:
         """Returns why the last test has failed, without URLs, whose paths are secret."""
         log = self._run(f"docker logs --tail 200 {shlex.quote(self.container)} 2>&1")
         errors = re.findall(rf'^(?=.*{_RECEIVER}).*\berr="((?:[^"\\]|\\.)*)"', log, re.MULTILINE)
-        return plain(_URL.sub("<address>", errors[-1]).replace('\\"', '"')) if errors else ""
+        error = _BODY.sub(r"\1", errors[-1]) if errors else ""
+        return plain(_URL.sub("<address>", error).replace('\\"', '"'))
 
     def _run(self, line: str) -> str:
         with connect(self.host) as session:

@@ -87,6 +87,15 @@ def test_a_refused_alert_fails_with_the_reason_but_not_the_secret_address(alertm
         alertmanager.send()
 
 
+def test_a_refusal_is_shown_without_its_body_which_may_quote_the_address(alertmanager):
+    alertmanager.outcome = (1, 1)
+    alertmanager.log = (
+        'receiver=cloudlet-test err="unexpected status code 404: Cannot POST /hooks/my-token"\n'
+    )
+    with pytest.raises(OperationError, match=r"alert: unexpected status code 404\. Check"):
+        alertmanager.send()
+
+
 @pytest.mark.parametrize(
     ("changes", "words", "posts"),
     [
