@@ -18,6 +18,7 @@ Component = Literal["Phone", "Stack"]
 
 _OF_PHONE: Final = {
     "cloudlet:cleanup": "Phone(cleanup=…)",
+    "cloudlet:engine: {checkUpdates: false}": "Phone(check_updates=False)",
     "cloudlet:engine.registryMirror": "Phone.registry_mirror",
     "cloudlet:password": "Phone(password=…)",
     "cloudlet:routing: host": 'Phone(routing="host")',

@@ -32,6 +32,7 @@ from . import (
     folder_notes,
     https_status,
     job_problems,
+    package_problems,
     page_problems,
     phone_problems,
     service_problems,
@@ -299,6 +300,7 @@ CHECKS: Sequence[Callable[[HealthReport], Iterable[Problem]]] = (
     _copies,
     lambda seen: standbys.problems(seen.protected, seen.cluster.nodes or ()),
     _certificate,
+    lambda seen: package_problems.problems(seen.cluster.surveys),
     _deployments,
     _unchecked,
 )
@@ -337,6 +339,7 @@ def notes(seen: HealthReport) -> list[str]:
         *foreign.note(service.name for service in unmanaged),
         *charge_limits.notes(seen.lab.configured.battery.ceiling, seen.cluster.surveys),
         *phone_problems.unproven_probes(seen.cluster),
+        *package_problems.notes(seen.cluster.surveys),
         *(comparison.message() for comparison in seen.compared if not comparison.newer),
         *foreign.old_fillers(seen.running or running.NOTHING, seen.recorded),
         *seen.folder_notes,
