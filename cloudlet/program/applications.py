@@ -74,7 +74,8 @@ def _lists_ports(name: str, lab: config.LabConfig, stacks: LabStacks) -> bool:
         return True
     # A hostname takes the place of its service's port, unless it has ``keepPort``.
     service_names = [f"{name}_{key}" for key in services]
-    return any(route.keeps_port and route.service in service_names for route in stacks.routes)
+    own_routes = [route for route in stacks.routes if route.service in service_names]
+    return any(route.keeps_port or route.kept_ports for route in own_routes)
 
 
 def _declares_page(service: Service) -> bool:

@@ -1,13 +1,13 @@
 """Validates the settings that give applications hostnames, and builds those names. Does no I/O."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, cast
 
-from pydantic import AfterValidator, BeforeValidator, SecretStr
+from pydantic import AfterValidator, BeforeValidator, SecretStr, WithJsonSchema
 
 from components.compose.image_references import is_reference
 
@@ -26,6 +26,7 @@ _LONGEST_PASSWORD = 72
 _NAME = r"^[a-z0-9]([a-z0-9-]{0,28}[a-z0-9])?$"
 PATH = r"^(/\.?[A-Za-z0-9_~-][A-Za-z0-9._~-]*)+$"
 _TARGET = r"^(?:https://)?([A-Za-z0-9][A-Za-z0-9_-]*)(?::([0-9]{1,5}))?$"
+_PORT_RANGE = r"^([0-9]{1,5})(?:-([0-9]{1,5}))?$"
 _DOMAIN = r"^(?=.{1,220}$)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])?$"
 
 
@@ -34,7 +35,8 @@ class Target:
     """The proxy's upstream for a hostname or path. ``service`` is the name in Swarm. ``port`` is
     the container port, or ``None`` for the only port that the service publishes. The targets in
     ``paths`` use only ``service``, ``port`` and ``https``. ``login`` says whether the proxy asks
-    for a password, and is ``None`` if the user did not set it."""
+    for a password, and is ``None`` if the user did not set it. ``keep_port`` keeps ``port``
+    published, and ``kept_ports`` are further published ports of the stack that stay open."""
 
     service: str
     port: int | None
@@ -44,6 +46,7 @@ class Target:
     login: bool | None = None
     force: bool = False
     keep_port: bool = False
+    kept_ports: frozenset[int] = frozenset()
     sticky: bool = False
 
     @classmethod
@@ -132,6 +135,30 @@ def _target(value: str) -> str:
     return value
 
 
+def port_numbers(written: Iterable[object]) -> frozenset[int]:
+    """Returns each port of a list such as ``[2222, 9000-9010]``. Raises ValueError."""
+    numbers: set[int] = set()
+    for item in map(str, written):
+        match = re.fullmatch(_PORT_RANGE, item)
+        first, last = (int(match[1]), int(match[2] or match[1])) if match else (0, 0)
+        if not 1 <= first <= last <= 65535:
+            raise ValueError(
+                f"{quoted(item)} is not a port; write published ports or their ranges without a "
+                "protocol, as in [2222, 9000-9010]"
+            )
+        numbers.update(range(first, last + 1))
+    return frozenset(numbers)
+
+
+def _kept_ports(value: object) -> object:
+    """Validates ``keepPort``. pydantic would report one error per union member."""
+    if isinstance(value, list):
+        port_numbers(cast("list[object]", value))
+    elif not isinstance(value, bool):
+        raise ValueError("must be true, false or a list of published ports; write one like [2222]")
+    return cast("object", value)
+
+
 def _domain(value: str) -> str:
     if value.rpartition(".")[2] == LOCAL:
         raise ValueError(
@@ -192,3 +219,13 @@ WrittenTarget = Annotated[
     str, BeforeValidator(_not_only_port), AfterValidator(_target), text_like(_TARGET)
 ]
 Domain = Annotated[str, AfterValidator(_domain), text_like(_DOMAIN)]
+KeptPorts = Annotated[
+    bool | list[int | str],
+    BeforeValidator(_kept_ports),
+    WithJsonSchema(
+        {
+            "type": ["boolean", "array"],
+            "items": {"type": ["integer", "string"], "pattern": _PORT_RANGE},
+        }
+    ),
+]

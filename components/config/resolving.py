@@ -30,7 +30,7 @@ from .model import (
     WrittenStatic,
 )
 from .model.stacks import NoBackup, WrittenBackup
-from .names import Names, Target
+from .names import Names, Target, port_numbers
 from .setting_warnings import warnings_for
 
 
@@ -135,7 +135,8 @@ def _names(written: Configuration) -> Names | None:
             public=entry.public,
             login=entry.login,
             force=entry.force,
-            keep_port=entry.keep_port,
+            keep_port=entry.keep_port is True,
+            kept_ports=port_numbers(() if isinstance(entry.keep_port, bool) else entry.keep_port),
             sticky=entry.sticky,
         )
         for name, entry in sorted(written.names.items())

@@ -32,8 +32,9 @@ class Claims:
         ports = {f"{port.published}/{port.protocol}" for port in service.ports if port.published}
         ports |= {f"{port.target}/{port.protocol}" for port in service.host_ports or ()}
         if is_on_host(service, stack):
-            # A hostname closes its port in the firewall, but the service still listens there.
+            # A hostname closes ports in the firewall, but the service still listens there.
             ports |= {f"{port}/tcp" for port in service.proxied_ports}
+            ports |= {f"{port.target}/{port.protocol}" for port in service.closed_ports}
         if "ports" in secret_keys:
             ports = {ANY_PORT}
         if is_on_host(service, stack) and service.host_ports is None:

@@ -11,7 +11,7 @@ from components.config import LabConfig
 from components.config.names import Names, Target
 from components.members.layout import SwarmLayout
 
-from . import host_routes, login, one_machine, proxy, public
+from . import host_routes, login, one_machine, proxy, public, stack_ports
 from .own_hosts import with_mentioned_hosts, with_own_hosts
 from .proxy import Route
 
@@ -79,7 +79,10 @@ class Hostnames:
         routes = [replace(route, network=later.get(route.service, "")) for route in routes]
         routes = host_routes.with_addresses(routes, loaded, layout.nodes, layout.reserved.addresses)
         specs = proxy.behind_proxy(adapted(loaded, routes, layout), routes, shared=names.is_shared)
-        specs = {name: self._with_called_hostnames(spec, routes) for name, spec in specs.items()}
+        specs = {
+            name: self._with_called_hostnames(stack_ports.behind_login(spec, routes), routes)
+            for name, spec in specs.items()
+        }
         warnings: list[str] = []
         if not (errors or self.is_later):
             every = specs | sketches
@@ -96,6 +99,7 @@ class Hostnames:
             if route.public and route.service in without_port
         )
         errors += public.problems(names, routes, loaded, lab.secret_values)
+        errors += stack_ports.problems(names, loaded)
         errors += host_routes.problems(routes, specs, layout.nodes)
         checked_routes = [route for route in routes if self.is_later or route.service not in later]
         warnings += (*login.bypasses(checked_routes, specs), *host_routes.warnings(checked_routes))

@@ -14,11 +14,9 @@ from components.compose.model import services_by_name
 from components.config.names import Names
 from components.project.program_terms import setting_name
 
-from . import old_proxy
-from .proxy import Route
+from . import old_proxy, stack_ports
+from .proxy import Route, number_of
 
-# DNS and Syncthing's protocols, none of which leads to what a login protects.
-WITHOUT_PAGES = frozenset({53, 853, 21027, 22000})
 USER = "admin"
 # How each login of this user begins in the header Authorization. Six bytes need no padding.
 USER_PREFIX = base64.b64encode(f"{USER}:".encode()).decode()
@@ -132,7 +130,8 @@ def lost_protection(
             f"{setting_name('cloudlet:names')}"
         )
         page = old_proxy.port(service)
-        ports = service.host_ports or service.ports
+        ports = {*(service.host_ports or service.ports)}
+        ports -= {*stack_ports.closed(service, spec, routes)}
         if any(port.protocol == "tcp" and port.target == page for port in ports):
             errors.append(
                 f"{start}, so its port {page} would be published without that protection; "
@@ -159,25 +158,21 @@ def _unnamed(
 
 
 def bypasses(routes: Sequence[Route], stacks: Mapping[str, StackSpec]) -> Iterator[str]:
-    """Yields a warning for each port or hostname that bypasses the proxy's password login. The
-    ports that the proxy has taken over must already be unpublished in ``stacks``."""
+    """Yields a warning for each port or hostname that leads to a page with a login, but not
+    through that login. The ports that close must already be unpublished in ``stacks``."""
     services = services_by_name(stacks)
-    guarded = {route.service: route for route in routes if route.login}
-    for name, route in guarded.items():
-        spec, service = services[name]
-        for entrance in (service, *old_proxy.callers(service, spec)):
-            ports = [
-                port
-                for port in entrance.host_ports or entrance.ports
-                if port.target not in WITHOUT_PAGES
-            ]
-            numbers = sorted({str(port.published or port.target) for port in ports})
-            if numbers:
-                yield (
-                    f"{_key(spec, entrance)}.ports: {', '.join(numbers)} "
-                    f"{'bypasses' if entrance is service else 'may bypass'} the login of "
-                    f"names.{route.name}; remove the port, unless it has a login of its own"
-                )
+    for route in {route.target: route for route in routes if route.login}.values():
+        spec, service = services[route.service]
+        numbers = {
+            str(number_of(port))
+            for port in service.host_ports or service.ports
+            if (port.target, port.protocol) == (route.port, "tcp")
+        }
+        if numbers:
+            yield (
+                f"{_key(spec, service)}.ports: {', '.join(sorted(numbers))} bypasses the login of "
+                f"names.{route.name}; remove keepPort, unless the page has a login of its own"
+            )
     for other in routes:
         same = (route for route in routes if route.login and route.target == other.target)
         if not other.login and (route := next(same, None)):

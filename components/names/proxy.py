@@ -74,6 +74,8 @@ class Route:
     public: bool = False
     login: bool = False
     keeps_port: bool = False
+    kept_ports: frozenset[int] = frozenset()
+    """The published ports that any hostname of the service's stack lists under ``keepPort``."""
     sticky: bool = False
     stopped: bool = False
     on_host: bool = False
@@ -146,6 +148,7 @@ def routes(
                     public=main.public,
                     login=bool(main.login),
                     keeps_port=target.keep_port,
+                    kept_ports=_kept_ports(names, stack),
                     sticky=main.sticky,
                     stopped=service.stopped,
                     on_host=is_on_host(service, stack),
@@ -153,6 +156,16 @@ def routes(
             )
     problems += _conflicts(stacks, {target.service for _, _, target in every})
     return valid_routes, problems
+
+
+def _kept_ports(names: Names, stack: StackSpec) -> frozenset[int]:
+    services = {f"{stack.name}_{key}" for key in stack.services}
+    return frozenset(
+        number
+        for main in names.targets.values()
+        if any(target.service in services for target in (main, *main.paths.values()))
+        for number in main.kept_ports
+    )
 
 
 def stacks_of(named: Sequence[Route], stacks: Mapping[str, StackSpec]) -> list[StackSpec]:
@@ -315,9 +328,7 @@ def _conflicts(stacks: Mapping[str, StackSpec], named: set[str]) -> Iterator[str
                 )
         for key, service in stack.services.items():
             full = f"{stack.name}_{key}"
-            taken = [
-                port for port in service.ports if port.protocol == "tcp" and port.published in PORTS
-            ]
+            taken = [*filter(is_taken, service.ports)]
             if taken and full not in named:
                 yield (
                     f"stacks.{stack.name}: services.{key}.ports: the proxy for names uses port "
@@ -337,10 +348,23 @@ def _routes_by_service(spec: StackSpec, named: Sequence[Route]) -> dict[str, lis
 def closed_ports(service: Service, named: Sequence[Route]) -> list[Port]:
     """Returns the ports that the service no longer publishes with its routes ``named``."""
     served = _served_ports(named)
+    kept = {number for route in named for number in route.kept_ports}
     # Many applications publish 443 beside 80. The proxy does that job now.
     return [
-        port for port in _tcp_ports(service) if port.target in served or port.published in PORTS
+        port
+        for port in _tcp_ports(service)
+        if is_taken(port) or (port.target in served and number_of(port) not in kept)
     ]
+
+
+def is_taken(port: Port) -> bool:
+    """Returns whether the proxy publishes this port itself."""
+    return port.protocol == "tcp" and port.published in PORTS
+
+
+def number_of(port: Port) -> int:
+    """Returns the number by which ``keepPort`` lists a port; the container's if Swarm chooses."""
+    return port.published or port.target
 
 
 def _served_ports(named: Sequence[Route]) -> set[int]:

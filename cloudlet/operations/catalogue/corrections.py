@@ -19,7 +19,7 @@ OVERRIDE_FILE = "compose.override.yaml"
 _HEADER = "# cloudlet's corrections of the template. The values are in .env.\n"
 _CLOSED = (
     "# `ports: !override` replaces the ports of compose.yaml, which no login would protect.\n"
-    "# To publish a port, add it to that list.\n"
+    "# To publish a port, add it to that list, and to keepPort of a hostname that has a login.\n"
 )
 
 

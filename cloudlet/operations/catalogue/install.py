@@ -189,6 +189,8 @@ def _closed_ports_lines(application: Application, folder: _TargetFolder) -> list
     line = (
         f"These ports of the template stay closed, because no login protects them: {closed}. To "
         f"publish one, add it to the service's ports in {folder.shown}/{OVERRIDE_FILE}"
+        + ", and list it under the hostname's keepPort"
+        * bool(application.names)
     )
     return [one_line(line)] if closed else []
 

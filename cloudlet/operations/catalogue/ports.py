@@ -5,7 +5,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
 from components.compose.yaml_text import Value
-from components.names import login
+from components.names import stack_ports
 
 _SHORT = re.compile(r"(?:.*:)?(\d+)(?:/(\w+))?")
 
@@ -35,7 +35,7 @@ def to_close(
 
 def is_harmless(target: int | None, protocol: str, proxied: Collection[int]) -> bool:
     """Returns whether a container port has no page, or the proxy takes it over."""
-    return target in login.WITHOUT_PAGES or (protocol == "tcp" and target in proxied)
+    return target in stack_ports.WITHOUT_PAGES or (protocol == "tcp" and target in proxied)
 
 
 def _target(item: Value) -> tuple[int | None, str]:

@@ -63,23 +63,16 @@ def distrusted_proxy(spec: StackSpec, pool: str) -> list[str]:
 
 
 def open_ports(spec: StackSpec, lab: config.LabConfig) -> list[str]:
-    """Returns a warning for each service that publishes ports beside the proxy's login, as in an
-    older or edited folder. Empty if the stack has hostnames, but none with a login."""
-    mains = [lab.names.targets[name] for name in hostnames.hosts(lab, spec.name) if lab.names]
-    if mains and not any(main.login for main in mains):
+    """Returns a warning for each service that publishes ports, if the stack has no hostname whose
+    login could close them."""
+    if hostnames.hosts(lab, spec.name):
         return []
-    targets = [target for main in mains for target in (main, *main.paths.values())]
     warnings: list[str] = []
     for key, service in spec.services.items():
-        proxied = [
-            target.port
-            for target in targets
-            if target.service == f"{spec.name}_{key}" and target.port
-        ]
         numbers = {
             port.target
             for port in service.host_ports or service.ports
-            if not ports.is_harmless(port.target, port.protocol, proxied)
+            if not ports.is_harmless(port.target, port.protocol, ())
         }
         if numbers:
             warnings.append(

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from components.compose import Port, StackSpec
-from components.names import proxy
+from components.names import proxy, stack_ports
 
 
 def lines(spec: StackSpec, routes: Sequence[proxy.Route]) -> Iterator[str]:
@@ -23,6 +23,7 @@ def lines(spec: StackSpec, routes: Sequence[proxy.Route]) -> Iterator[str]:
             risk = ", without the proxy's login" * route.login
             line += f"; keepPort: true under names.{route.name} opens it again{risk}"
         yield line
+    yield from stack_ports.notes(spec, routes)
 
 
 def _in_words(port: Port) -> str:

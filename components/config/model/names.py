@@ -5,7 +5,7 @@ from typing import Annotated
 from pydantic import BeforeValidator, Field
 
 from components.config import fields
-from components.config.names import UrlPath, WrittenTarget, with_service
+from components.config.names import KeptPorts, UrlPath, WrittenTarget, with_service
 
 from .base import Written
 
@@ -26,13 +26,15 @@ class WrittenName(Written):
     )
     login: bool | None = Field(
         default=None,
-        description="whether the proxy asks for the user admin and a generated password. false "
-        "also says that the service needs none, although its file expects protection from a proxy",
+        description="whether the proxy asks for the user admin and a generated password, and the "
+        "stack's published ports close. false also says that the service needs no login, although "
+        "its file expects protection from a proxy",
     )
-    keep_port: bool = Field(
+    keep_port: KeptPorts = Field(
         default=False,
         description="whether the service's port stays open beside the hostname, for clients "
-        "without the lab's root certificate, such as a TV",
+        "without the lab's root certificate, such as a TV. A list of published ports keeps "
+        "these open instead, in any service of the stack, and despite a login",
     )
     sticky: bool = Field(
         default=False,

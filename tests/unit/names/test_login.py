@@ -56,7 +56,9 @@ def test_the_end_of_up_says_how_to_log_in(tmp_path):
 
 
 def test_a_login_and_a_new_password_restart_no_service(tmp_path):
-    assert read(tmp_path, names={"wiki": LOGIN}, **PASSWORD).stacks == read(tmp_path).stacks
+    web = 'ports: ["80:80"]'
+    with_login = read(tmp_path, web, names={"wiki": LOGIN}, **PASSWORD)
+    assert with_login.stacks == read(tmp_path, web).stacks
 
 
 def test_the_dev_labs_address_below_localhost_has_the_login_too(tmp_path):
@@ -223,19 +225,11 @@ def test_without_pulumi_no_route_counts_as_deployed():
     assert public_before.routes() == set()
 
 
-@pytest.mark.parametrize(
-    ("web", "more", "start"),
-    [
-        ('ports: ["80:80", "8081:80", "443:443"]', "", ""),
-        ("", '  db: {image: db, ports: ["5432:5432"]}', ""),
-        ('ports: ["8443:8443"]', "", "services.web.ports: 8443 bypasses the login of names.wiki"),
-        ('ports: ["443:443/udp"]', "", "services.web.ports: 443 bypasses"),
-        ("", '  a: {image: a, command: ["web:80"], ports: ["81:80"]}', "services.a.ports: 81 may"),
-    ],
-)
-def test_the_plan_warns_of_a_published_port_that_bypasses_the_login(tmp_path, web, more, start):
-    lines = read(tmp_path, web, more, names={"wiki": LOGIN}).warnings
-    assert [line.startswith(f"stacks.wiki: {start}") for line in lines] == [True] * bool(start)
+@pytest.mark.parametrize("kept", [True, [8081]])
+def test_the_plan_warns_of_a_kept_port_that_bypasses_the_login(tmp_path, kept):
+    names = {"wiki": LOGIN | {"keepPort": kept}}
+    (line,) = read(tmp_path, 'ports: ["8081:80"]', names=names).warnings
+    assert line.startswith("stacks.wiki: services.web.ports: 8081 bypasses the login of names.wiki")
 
 
 def test_the_plan_warns_of_a_second_name_without_the_login(tmp_path):

@@ -73,6 +73,14 @@ def test_a_hostname_opens_its_port_only_to_the_proxies(tmp_path):
     assert "declares no port" not in warned(lab)
 
 
+@pytest.mark.parametrize(("kept", "ports"), [(False, ()), ([1400], ("1400/tcp",))])
+def test_a_login_closes_the_firewall_for_the_whole_stack(tmp_path, kept, ports):
+    more = f"  other: {{image: a, {HOST}, ports: [1400]}}"
+    names = {"app": NAME | {"login": True, "keepPort": kept}}
+    lab = read(tmp_path, f"{HOST}, ports: [8123, 5000/udp]", more, names=names)
+    assert opened(lab) == [(ports, (8123,))] * 2
+
+
 def test_an_owner_can_keep_the_plain_port_beside_a_hostname(tmp_path):
     names = {"app": NAME | {"keepPort": True, "login": True}}
     assert opened(read(tmp_path, f"{HOST}, ports: [8123]", names=names))[0][0] == ("8123/tcp",)

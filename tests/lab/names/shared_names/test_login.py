@@ -10,7 +10,7 @@ import pytest
 
 from tests.support.lab.harness import ROOT, wait_for
 from tests.support.lab.https import ADDRESS, container, make_authority
-from tests.support.lab.public_lab import DOMAIN, HOSTNAMES, NOTES, PUBLIC
+from tests.support.lab.public_lab import DOMAIN, HOSTNAMES, NOTES, PUBLIC, PUBLISHED
 from tests.support.lab.rented_server import SERVER
 from tests.support.lab.shared_lab import change_settings
 
@@ -38,6 +38,16 @@ def containers(lab):
 
 def restarted(lab, before):
     return {name.partition(".")[0] for name in before - containers(lab)}
+
+
+def publishing(lab, visitor):
+    """The phones at which the port beside the page of notes answers."""
+    return [
+        name
+        for name, phone in lab.value("phones").items()
+        if visitor.get(f"http://{phone['address']}:{PUBLISHED}/", "-o /dev/null -w %{http_code}")
+        != "000"
+    ]
 
 
 def password(lab, name):
@@ -79,15 +89,24 @@ class TestALogin:
         assert refused.status != 0
         assert "write login: true under names.wiki" in refused.output
 
-    def test_it_restarts_only_the_proxy_for_public_names(self, lab):
+    def test_it_restarts_only_the_public_proxy_and_a_service_whose_port_closes(self, lab, visitor):
+        assert wait_for(lambda: publishing(lab, visitor), 60)
         before = containers(lab)
         change_settings(lab, names=HOSTNAMES | LOGINS)
+        assert f"closes {PUBLISHED}/tcp of files" in lab.operations("preview").ok().output
         assert "creates the password of wiki" in lab.operations("preview", "--verbose").ok().output
         assert "namePasswords.wiki: is missing" in lab.pulumi("preview").ok().output
         make_authority(lab)
         lab.up().ok()
-        assert restarted(lab, before) == {"cloudlet-public_proxy"}
+        assert restarted(lab, before) == {"cloudlet-public_proxy", "notes_files"}
         lab.pulumi("preview", "--expect-no-changes").ok()
+
+    def test_the_stacks_other_port_is_closed_until_keep_port_lists_it(self, lab, visitor):
+        assert not publishing(lab, visitor)
+        kept = {"notes": LOGINS["notes"] | {"keepPort": [PUBLISHED]}}
+        change_settings(lab, names=HOSTNAMES | LOGINS | kept)
+        lab.up().ok()
+        assert wait_for(lambda: publishing(lab, visitor), 60)
 
     @pytest.mark.parametrize(
         ("name", "address"),

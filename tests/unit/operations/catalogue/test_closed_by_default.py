@@ -101,9 +101,18 @@ def test_the_owner_opens_a_port_in_the_file_that_add_names(lab):
     added(lab, compose=PORTS)
     file = lab.root / "apps" / "app" / "compose.override.yaml"
     file.write_text(file.read_text().replace("!override []", "!override ['2525:25']", 1))
-    assert published(lab) == {25, 53}
+    assert published(lab) == {53}
     for printed in (lab.add("app"), lab.add_path("apps/app")):
-        assert "db publishes 25 without the proxy's login" in printed
+        assert "closes 2525/tcp of db" in printed
+        assert "keepPort: [2525]" in printed
+    lab.set_all({"cloudlet:names.app.keepPort[0]": "2525"})
+    assert published(lab) == {25, 53}
+
+
+def test_a_templates_ports_stay_closed_after_its_login_is_removed(lab):
+    added(lab, compose=PORTS)
+    lab.set_all({"cloudlet:names.app.login": "false"})
+    assert published(lab) == {53}
 
 
 def test_a_second_add_keeps_the_owners_decision_and_the_password(lab):
