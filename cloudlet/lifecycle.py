@@ -59,6 +59,9 @@ def up(
         simulator.up(SimulatedLab(name=stack), _lab_file(stack))
     if current_layout().down_marker(stack).exists():
         unfinished_down.check(lab)
+    # Nobody would commit an unattended run's edit, and a limited run would not deploy it.
+    if not unattended and not only:
+        backup_passwords.write_missing(lab)
     backup_passwords.before_up(lab)
     options = RunOptions(unattended=unattended, limit=only.limit.dump() if only else "")
     watch = PulumiRun(stack=stack, verbose=verbose, up_follows=refresh_first, options=options)

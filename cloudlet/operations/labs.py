@@ -6,6 +6,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+from pydantic import SecretStr
+
 from cloudlet.pulumi_run.launch import Launch
 from cloudlet.terminal import printing
 from components import config
@@ -49,6 +51,15 @@ class DeployedLab:
     def managers(self) -> list[Host]:
         """The phones with the role manager in the lab's config file; never empty."""
         return [self.hosts[phone.name] for phone in self.configured.managers]
+
+    @property
+    def backup_passwords(self) -> list[SecretStr]:
+        """The present and the earlier passwords of the scheduled backups, if the file has them."""
+        backup = self.configured.backup
+        written = (
+            [backup.password, *backup.previous_passwords] if backup and backup.password else []
+        )
+        return [one for one in written if one.get_secret_value() != plain_file.HIDDEN]
 
     def host(self, phone: str) -> Host:
         try:

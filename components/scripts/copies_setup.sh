@@ -1,11 +1,13 @@
 # copies_setup.sh install|state|remove, as root. Sets up programs/copies.sh, which copies volumes on schedule,
 # and lets the lab's other phones leave their copies here.
-# These variables come before this text: SETTINGS, PLACES, DECLARED, COMMANDS, ENVIRONMENT, PASSWORD, OLD_PASSWORDS, KEY,
-# PUBLIC_KEYS, KNOWN_HOSTS, PEERS, COPIES_SCRIPT, VOLUME_SCRIPT. COMMANDS has lines with volume, service and command, between tabs.
+# These variables come before this text: PHONE, SETTINGS, PLACES, DECLARED, EXPECTED, COMMANDS, ENVIRONMENT, PASSWORD, SEED,
+# IS_GENERATED, OLD_PASSWORDS, OLD_SEEDS, KEY, PUBLIC_KEYS, KNOWN_HOSTS, PEERS, COPIES_SCRIPT, VOLUME_SCRIPT. COMMANDS has
+# lines with volume, service and command, between tabs.
 # shellcheck shell=sh
 . include/services.sh
 . include/faults.sh
 . include/old_passwords.sh
+. include/backup_keys.sh
 
 PLACE=$CLOUDLET_DIR/copies
 # Outside of $CLOUDLET_DIR, so that the copies stay when the phone leaves the lab.
@@ -68,7 +70,6 @@ let_copies_in() {
 each_file() {
 	"$1" "$PLACE/settings" "$SETTINGS$ENVIRONMENT"
 	"$1" "$PLACE/places" "$PLACES"
-	"$1" "$PLACE/password" "$PASSWORD"
 	"$1" "$PLACE/copies.sh" "$COPIES_SCRIPT"
 	"$1" "$PLACE/volume.sh" "$VOLUME_SCRIPT"
 }
@@ -92,6 +93,44 @@ put_for_restart() {
 	fi
 }
 
+# shellcheck disable=SC2153 # SEED comes before this text
+common_key_fault() { file_fault "$PLACE/keys/$COMMON" "$(derive_key "$COMMON" "$SEED")"; }
+
+# If the phone has the present password from an older release, that stays until `copy_passwords.sh forget`.
+install_keys() {
+	keep_passwords "$OLD_PASSWORDS"
+	keep_seeds "$OLD_SEEDS"
+	keep_left_passwords
+	if [ -s "$PLACE/password" ] && [ -n "$(file_fault "$PLACE/password" "$PASSWORD")" ]; then
+		keep_password "$(cat "$PLACE/password")"
+		rm "$PLACE/password"
+	fi
+	if [ -n "$IS_GENERATED" ]; then
+		put "$PLACE/password" "$PASSWORD"
+		keep_seeds "$SEED"
+	fi
+	if [ -n "$(common_key_fault)" ]; then
+		touch "$PLACE/new-keys" "$RESTART_DUE"
+	fi
+	put "$PLACE/expected" "$EXPECTED"
+	update_keys "$SEED"
+}
+
+keys_fault() {
+	local needed name
+	common_key_fault
+	if [ -n "$IS_GENERATED" ]; then
+		file_fault "$PLACE/password" "$PASSWORD"
+	fi
+	file_fault "$PLACE/expected" "$EXPECTED"
+	needed=$(echo "$EXPECTED" && cut -d ' ' -f 2 "$PLACE/in_use" 2>/dev/null) || true
+	for name in $(own_repositories | sort -u); do
+		if printf '%s\n' "$needed" | grep -qxF -e "$name" && [ "$(own_key "$name")" != "$(derive_key "$name" "$SEED")" ]; then
+			echo "the key for the backups of $name is missing"
+		fi
+	done
+}
+
 install() {
 	install_restic
 	install_ssh
@@ -99,14 +138,7 @@ install() {
 	let_copies_in
 	umask 077
 	mkdir -p "$PLACE/status"
-	keep_passwords "$OLD_PASSWORDS"
-	keep_left_passwords
-	if [ -n "$(file_fault "$PLACE/password" "$PASSWORD")" ]; then
-		touch "$PLACE/new-keys"
-	fi
-	if [ -s "$PLACE/password" ] && [ -n "$(file_fault "$PLACE/password" "$PASSWORD")" ]; then
-		keep_password "$(cat "$PLACE/password")"
-	fi
+	install_keys
 	# This forgets the keys that ssh has learnt from servers outside of the lab.
 	if [ -n "$(file_fault "$PLACE/places" "$PLACES")$(known_hosts_fault)" ]; then
 		put "$PLACE/known_hosts" "$KNOWN_HOSTS"
@@ -158,6 +190,7 @@ state() {
 	fi
 	file_fault "$KEPT/.ssh/authorized_keys" "$(guest_keys)"
 	each_file file_fault
+	keys_fault
 	each_command file_fault
 	if [ -n "$DECLARED" ]; then
 		file_fault "$PLACE/declared" "$DECLARED"

@@ -1,15 +1,18 @@
-# As root. Gives the existing copies the lab's present password. Passwords travel as lines in base64.
+# As root. Gives the existing copies the keys of the lab's present password. Passwords travel as lines in base64.
 #   known        prints `password PASSWORD` for each password that this phone has, and `volume NAME` for each
 #                repository that it has used, or was told to remember
 #   remember     adds VOLUME_NAMES to those that `known` prints
-#   keep         adds OLD_PASSWORDS to the earlier passwords
+#   keep         adds OLD_PASSWORDS and OLD_SEEDS to the earlier passwords, and does as take_keys
+#   take_keys    keeps exactly the keys that belong on this phone, if one of the lent passwords is the deployed one
+#   forget       deletes the present password
 #   leave        keeps OLD_PASSWORDS beside the copies that this phone stores, for the next `copies_setup.sh install`
+#   take_back    deletes the lent passwords from those that leave has kept
 #   renew URL    changes the password of each repository at that place. Prints `left NAME REASON` if that fails, with
 #                - for the whole place, and `foreign NAME` if no password opens a repository. VOLUME_NAMES has the
 #                lab's repositories. If IS_OUTSIDE is set, another lab may use the same place, so this changes no
 #                other repository, and prints `other NAME` for one that may have a different password
-# These variables come before this text: OLD_PASSWORDS for keep and leave; VOLUME_NAMES for remember and renew; PASSWORD
-# and IS_OUTSIDE for renew.
+# These variables come before this text: OLD_PASSWORDS for keep and leave; OLD_SEEDS for keep; VOLUME_NAMES for remember
+# and renew; IS_OUTSIDE for renew; the lent SEEDS and PASSWORDS, which have only the present one for forget and renew.
 # shellcheck shell=sh
 . include/restic.sh
 . include/sftp.sh
@@ -46,11 +49,49 @@ remember() {
 keep() {
 	umask 077
 	keep_passwords "$OLD_PASSWORDS"
+	keep_seeds "$OLD_SEEDS"
+	take_keys
+}
+
+take_keys() {
+	local seed
+	umask 077
+	seed=$(present_seed)
+	if [ -n "$seed" ]; then
+		update_keys "$seed"
+	fi
+}
+
+need_present_keys() { [ "$(present_seed)" = "$SEEDS" ] || die "it does not have the new password yet"; }
+
+forget() {
+	local file
+	need_present_keys
+	umask 077
+	# The password goes last, so that `known` shows an interruption.
+	put_file "$PLACE/seeds" 600 "$(kept_seeds | grep -vxF -e "$SEEDS")" || true
+	for file in "$PLACE"/password.old* "$PLACE/password"; do
+		if [ -s "$file" ] && [ "$(encode "$(cat "$file")")" = "$PASSWORDS" ]; then
+			rm "$file"
+		fi
+	done
 }
 
 leave() {
 	umask 077
 	leave_passwords "$OLD_PASSWORDS"
+}
+
+take_back() {
+	local others
+	[ -e "$LEFT_PASSWORDS" ] || return 0
+	umask 077
+	others=$(LENT=$PASSWORDS awk 'NF && !index("\n" ENVIRON["LENT"] "\n", "\n" $0 "\n")' "$LEFT_PASSWORDS")
+	if [ -n "$others" ]; then
+		put_file "$LEFT_PASSWORDS" 600 "$others" || true
+	else
+		rm "$LEFT_PASSWORDS"
+	fi
 }
 
 # repositories URL: prints their names, or fails and prints the reason
@@ -89,12 +130,14 @@ ensure_renewed() {
 
 # needs_no_change REPOSITORY: whether it is none, or the present password opens it and no earlier one does. It only reads.
 needs_no_change() {
-	local password_file="$PLACE/password"
+	local other_key=''
 	local status=0
+	local line
 	ask "$1" list keys --no-lock >/dev/null 2>&1 || status=$?
 	[ "$status" -ne "$NO_REPOSITORY" ] || return 0
 	[ "$status" -eq 0 ] || return 1
-	for password_file in $(old_password_files); do
+	for line in $(other_keys "${1##*/}"); do
+		other_key=$(decode "$line")
 		status=0
 		ask "$1" list keys --no-lock >/dev/null 2>&1 || status=$?
 		[ "$status" -eq "$WRONG_PASSWORD" ] || return 1
@@ -103,7 +146,7 @@ needs_no_change() {
 
 renew_place() {
 	local names name why status
-	[ "$(cat "$PLACE/password" 2>/dev/null)" = "$(printf %s "$PASSWORD")" ] || die "it does not have the new password yet"
+	need_present_keys
 	if ! names=$(repositories "$1"); then
 		echo "left - $names"
 		return

@@ -15,6 +15,7 @@
 #                              stages the newest copy, or the one whose time begins so, for `volume_replace.sh commit`
 #   open NAME PHONE TIME       unpacks the paths that begin with ONLY of that copy, and prints their folder. It deletes
 #                              them when standard input ends
+# For another phone's volume, SEEDS and PASSWORDS must come before this text; see include/backup_keys.sh.
 # shellcheck shell=sh
 . include/restic.sh
 . include/volumes.sh

@@ -7,7 +7,7 @@ changes.
 import asyncio
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import Any, cast
 
 import pulumi
 
@@ -27,13 +27,14 @@ from components.state.storage import DeployedFolderLabels, DeployedVolumeLabels,
 
 from . import left_volumes
 from .backups import swarm_backups
-from .backups.backup_destinations import commands, declared
+from .backups.backup_destinations import commands, declared, expected
 from .backups.scheduled_backups import CopiesArgs
 from .backups.swarm_backups import Backups
 from .cluster import Cluster
 from .failover import swarm_failover
 from .gates import Gate, GatedStack, Gates, Homes
 from .volumes.folder_labels import FolderLabels
+from .volumes.inventory import PhoneProps, node_of
 from .volumes.volume_homes import Volumes
 from .volumes.volume_labels import VolumeLabels
 
@@ -182,6 +183,7 @@ class Storage:
             groups=groups,
             copies=bool(scheduled.copies),
             away=scheduled.are_external,
+            passwords=scheduled.lent,
             opts=self._after(*phones.values(), *scheduled.copies, *scheduled.passwords).merge(
                 self._following_swarm(DeployedVolumes, resource_name)
             ),
@@ -215,11 +217,13 @@ class Storage:
             return Backups()
         planned = args.plan.order if args.plan else ()
         later = {name: spec for name, spec in self._specs.items() if name not in planned}
+        nodes = {node["name"]: node_of(cast("PhoneProps", node)) for node in swarm.nodes}
         settings = {
             name: replace(
                 own,
                 commands=[*own.commands, *commands(later)],
                 declared=declared(self._specs.values(), name),
+                expected=expected(self._specs.values(), nodes[name], args.stores),
             )
             for name, own in settings.items()
         }

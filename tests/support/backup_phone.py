@@ -6,6 +6,8 @@ The clock is in the past, so that a file with a later time was just written.
 """
 
 import base64
+import functools
+import hashlib
 import io
 import os
 import tarfile
@@ -19,7 +21,7 @@ from cloudlet.program.inputs import backup_args
 from components.config import BackupConfig
 from components.remote import shell
 from components.remote.ssh import Host, PhoneError
-from components.storage.backups import backup_destinations, backup_lineage
+from components.storage.backups import backup_destinations, backup_keys, backup_lineage
 from components.storage.backups import scheduled_backups as installer
 from components.storage.volumes import on_phones
 from tests.support.fake_phone import FakePhone, calling
@@ -66,20 +68,19 @@ while [ $# -gt 0 ]; do
 done
 [ ! -e "${here%/*}.off" ] || { echo "ssh: connect to host: Connection refused" >&2; exit 1; }
 fatal() { echo "Fatal: $2" >&2; exit "$1"; }
-add_key() { cp "$1" "$here/keys/$(printf %064d $$)"; }
+add_key() { printf '%s\\n' "$1" >"$here/keys/$(printf %064d $$)"; }
+given=$(cat "$password")
 if [ "$task" = init ]; then
 	[ ! -d "$here/keys" ] || fatal 1 "repository already contains keys"
 	mkdir -p "$here/keys" "$here/snapshots"
-	add_key "$password"
+	add_key "$given"
 	echo sound >"$here/config"
 fi
 from=$PWD
 [ -e "$here/config" ] && cd "$here" || exit 10
-read -r given <"$password"
 for key in keys/* ''; do
 	[ -n "$key" ] || fatal 12 "wrong password or no key found"
-	read -r right <"$key"
-	[ "$given" != "$right" ] || break
+	[ "$given" != "$(cat "$key")" ] || break
 done
 read -r config <config
 [ "$config" = sound ] || fatal 1 "$config"
@@ -87,7 +88,7 @@ case $task in
 list) ls keys ;;
 key)
 	[ ! -e lock ] || fatal 11 "repository is already locked"
-	add_key "$new"
+	add_key "$(cat "$new")"
 	rm "$key" ;;
 backup)
 	id=$(printf %s%05d "$(date +%s)" $(($$ % 100000)))
@@ -104,6 +105,21 @@ forget) for id in $ids; do rm "$id".*; done ;;
 dump) cat "${ids%% *}.tar" ;;
 snapshots) grep -hs "$tag" ./*.json || true ;;
 esac
+"""
+# Gives a real restic the same folders.
+_REAL_RESTIC = """
+[ "$2" != --help ] || exec "$RESTIC" "$@"
+for word; do
+	shift
+	case $word in
+	sftp://*)
+		server=${word#*@}
+		word=$SERVERS/${server%%[:/]*}/${word##*/}
+		[ ! -e "${word%/*}.off" ] || { echo "ssh: Connection refused" >&2; exit 1; } ;;
+	esac
+	set -- "$@" "$word"
+done
+exec "$RESTIC" "$@"
 """
 _SFTP = """
 for server; do :; done
@@ -126,6 +142,13 @@ case $task in
 @rename) [ ! -e "$new" ] && mv "$old" "$new" ;;
 esac
 """
+
+
+@functools.cache
+def key_of(repository, password):
+    """The restic password of a volume's backups, by the manual's formula."""
+    seed = hashlib.scrypt(password.encode(), salt=b"cloudlet", n=2**14, r=8, p=4).hex()
+    return hashlib.sha256(f"{repository} {seed}".encode()).hexdigest()
 
 
 class BackupPhone:
@@ -156,7 +179,16 @@ class BackupPhone:
         self.configure(to, keep)
         self.runs()
 
+    def prepare_setup(self, restic=""):
+        """Lets ``copies_setup.sh`` run. With the path of a ``restic``, the phone uses that one."""
+        own = self.fake.place_of("restic").read_text()
+        body = f'[ "$2" != --help ] || exec echo --stdin-from-command\n{own}'
+        real = f"SERVERS={self.servers} RESTIC={restic}\n{_REAL_RESTIC}"
+        self.fake.program("restic", real if restic else body)
+        self.fake.program("ssh", "")
+
     def configure(self, to, keep=2):
+        """Gives the phone the lab's password itself, as releases up to 0.11 did."""
         backup = BackupConfig(
             every=EVERY,
             keep=keep,
@@ -211,9 +243,9 @@ class BackupPhone:
         self.fake.succeeds("programs/copies.sh", "now", "due")
         self._clock.write_text(str(self.now + 5))
 
-    def run(self, _host, script, *arguments, seconds=0):
+    def run(self, _host, script, *arguments, seconds=0, settings=None):
         """Stands in for ``on_phones.run``."""
-        done = self.fake.run(script, *arguments)
+        done = self.fake.run(script, *arguments, settings=settings)
         if done.returncode:
             raise PhoneError(done.stderr)
         return done.stdout
@@ -239,15 +271,18 @@ class BackupPhone:
             *backup_status.problems(EVERY, report.copied, self.now),
         ]
 
-    def backups(self, volume):
-        printed = self.fake.succeeds(backup_destinations.READ_SCRIPT, "list", volume)
+    def backups(self, volume, passwords=()):
+        lent = backup_keys.lent(passwords)
+        printed = self.fake.succeeds(backup_destinations.READ_SCRIPT, "list", volume, **lent)
         return scheduled_restore.parse(volume, printed)
 
-    def files(self, volume, at=""):
-        """The files of the backup that `restore` would take."""
-        chosen = self.backups(volume).last(backup_destinations.parse_time(at) if at else None)
+    def files(self, volume, at="", passwords=()):
+        """The files of the backup that `restore` would take, if it lends these ``passwords``."""
+        until = backup_destinations.parse_time(at) if at else None
+        chosen = self.backups(volume, passwords).last(until)
+        settings = {"ONLY": "", "PATTERN": "", **backup_keys.lent(passwords)}
         script = calling(
-            shell.script(backup_destinations.READ_SCRIPT, {"ONLY": "", "PATTERN": ""}),
+            shell.script(backup_destinations.READ_SCRIPT, settings),
             'open_copy "$@"; tar -C "$trial/files" -c . | base64',
         )
         done = self.fake.sh(self.fake.text(script), volume, chosen.maker, chosen.time)

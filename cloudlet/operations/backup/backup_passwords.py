@@ -1,10 +1,13 @@
-"""Keeps replaced values of ``backupPassword`` in the lab's config file, which outlives both the
-phones and Pulumi's state."""
+"""Keeps generated and replaced values of ``backupPassword`` in the lab's config file, which
+outlives both the phones and Pulumi's state."""
 
+import secrets
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Sized
+from contextlib import suppress
 
-from cloudlet.operations import plain_file
+from cloudlet.operations import passphrase, plain_file
+from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.terminal.printing import say
 from components.project.hints import hint
@@ -14,9 +17,11 @@ from components.state.saved_state import UnreadableStateError
 from components.state.storage import DeployedCopies, DeployedGeneratedPassword, DeployedPasswords
 lazy from cloudlet.operations.configuration.lab_edit import LabEdit
 lazy from cloudlet.operations.configuration.stack_secrets import add_previous
-lazy from cloudlet.operations.labs import own_values
+lazy from cloudlet.operations.labs import DeployedLab, open_lab, own_values
+lazy from components.storage.backups import lending
 
 SETTING = "backupPassword"
+_PASSWORD_BYTES = 24
 
 
 def keep(stack: PulumiStack, passwords: Iterable[str]) -> list[str]:
@@ -60,10 +65,50 @@ def keep_deployed(stack: PulumiStack) -> None:
         )
 
 
+def write_missing(stack: PulumiStack) -> None:
+    """Gives a lab of several phones a password in its file. Otherwise each phone must keep the
+    generated one, which opens the other phones' backups."""
+    written = plain_file.settings(stack.file) or {}
+    phones: object = written.get("phones")
+    has_several = isinstance(phones, Sized) and len(phones) > 1
+    if SETTING in written or not has_several or _is_declined(stack) or passphrase.is_public(stack):
+        return
+    with stack.changing():
+        # A file that lost the password gets the same one again, so that no backup needs new keys.
+        is_deployed = DeployedCopies.all(stack.resources())
+        deployed = DeployedCopies.all(stack.decrypted_resources()) if is_deployed else []
+        password = deployed[0].password if deployed else secrets.token_hex(_PASSWORD_BYTES)
+        stack.set_secret(plain_file.NAMESPACE + SETTING, password)
+    say(
+        f"wrote {SETTING} into {stack.file.name}. Commit this file: without it, a lost phone's "
+        "scheduled backups cannot be restored"
+    )
+
+
 def before_up(stack: PulumiStack) -> None:
     """Keeps the passwords if `up` is about to remove the scheduled backups from the state."""
     if _is_set(stack, SETTING) and _is_declined(stack):
         keep_deployed(stack)
+
+
+def before_down(stack: PulumiStack) -> DeployedLab | None:
+    """Keeps all passwords in the lab's file. Returns the lab for :func:`after_down`, if Pulumi will
+    leave a password beside the backups although the file has it."""
+    is_generated = bool(DeployedGeneratedPassword.all(stack.resources()))
+    if is_generated:
+        write_missing(stack)
+    keep_deployed(stack)
+    if is_generated and _is_set(stack, SETTING):
+        # A mistake in the file must not block the removal.
+        with suppress(OperationError):
+            return open_lab(stack)
+    return None
+
+
+def after_down(lab: DeployedLab) -> list[str]:
+    """Deletes the passwords that the lab's file has from the phones. Returns warnings."""
+    failed = lending.take_back(lab.hosts, lab.backup_passwords)
+    return [f"warning: {name} may still have {SETTING} beside its backups" for name in failed]
 
 
 def after_up(stack: PulumiStack) -> None:

@@ -20,7 +20,7 @@ from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
 from components.state.records import Saved
 from components.state.storage import DeployedPasswords
-from components.storage.backups import backup_lineage, old_passwords
+from components.storage.backups import backup_keys, backup_lineage, lending, old_passwords
 from components.storage.backups.backup_destinations import READ_SCRIPT, age, format_time, parse_time
 from components.storage.volumes.decision import CLOCK_SKEW
 from components.storage.volumes.on_phones import FILES_SECONDS
@@ -98,10 +98,14 @@ def _read_report(host: Host) -> CopyReport:
     return parse(host.name, run(host, "report"))
 
 
-def run(host: Host, *arguments: str, seconds: float = TIMEOUT_SECONDS) -> str:
+def run(
+    host: Host, *arguments: str, seconds: float = TIMEOUT_SECONDS, passwords: lending.Passwords = ()
+) -> str:
     """Runs ``read_copies.sh`` on a phone, and returns its output."""
     with connect(host) as session:
-        return run_script(session, READ_SCRIPT, *arguments, seconds=seconds)
+        return run_script(
+            session, READ_SCRIPT, *arguments, settings=lending.settings(passwords), seconds=seconds
+        )
 
 
 def parse(phone: str, text: str) -> CopyReport:
@@ -262,6 +266,8 @@ def problems(every: int, copied: Iterable[LastCopy], now: float) -> Iterator[Pro
 
 
 def _remedy(last: LastCopy) -> str:
+    if backup_keys.NO_KEY in last.failed:
+        return f"`{hint('refresh')}` and then `{hint('up')}` give it that key"
     if old_passwords.WRONG_PASSWORD in last.failed:
         return old_passwords.step_to_add()
     return "remove the cause, and the phone retries automatically"
@@ -370,7 +376,13 @@ def _test(lab: DeployedLab, one: LastCopy, *, have_all_answered: bool) -> Iterat
         )
     if not one.phone:
         raise PhoneError("not tested, because the phone that has this volume does not answer")
-    printed = run(lab.hosts[one.phone], "check", one.volume, seconds=FILES_SECONDS)
+    printed = run(
+        lab.hosts[one.phone],
+        "check",
+        one.volume,
+        seconds=FILES_SECONDS,
+        passwords=lab.backup_passwords,
+    )
     result, _, unreadable = printed.strip().partition("\n")
     files, kilobytes, made, _ = result.split()
     yield (

@@ -96,7 +96,11 @@ def with_external_backups(
         # `up` restores only the volumes that have a primary phone.
         for name in filter(scan.stored.homes.get, volumes):
             copy = inventory.newest_scheduled(
-                {reader.name: reader}, reader.name, name, only_away=True
+                {reader.name: reader},
+                reader.name,
+                name,
+                only_away=True,
+                passwords=lab.backup_passwords,
             )
             archived += filter(None, [copy])
     except PhoneError as error:

@@ -133,7 +133,7 @@ def _readers(lab: DeployedLab, volumes: VolumeInventory, names: set[str]) -> dic
     readers = {
         _repository_name(held): held.phone for held in volumes.held if held.volume.name in names
     }
-    # Every phone can read the backups of a volume whose own phone is off.
+    # With the lab's password, every phone can read the backups of a volume whose own phone is off.
     other = next(
         (name for name in lab.hosts if name not in volumes.unreachable), lab.managers[0].name
     )
@@ -335,6 +335,7 @@ def _stage(lab: DeployedLab, chosen: Mapping[PhoneVolume, Snapshot]) -> None:
             lab.hosts[held.phone],
             *("bring", _repository_name(held), held.volume.stack, copy.maker, copy.time),
             seconds=FILES_SECONDS,
+            passwords=lab.backup_passwords,
         )
 
 
@@ -356,7 +357,9 @@ def _find(lab: DeployedLab, wanted: str) -> tuple[VolumeInventory, set[str]]:
 
 def _listing(lab: DeployedLab, phone: str, name: str, maker: str) -> Listing:
     """Lists a volume's scheduled backups, using the backup settings that the last `up` deployed."""
-    printed = backup_status.run(lab.hosts[phone], "list", name, maker, seconds=FILES_SECONDS)
+    printed = backup_status.run(
+        lab.hosts[phone], "list", name, maker, seconds=FILES_SECONDS, passwords=lab.backup_passwords
+    )
     if not printed.strip() and lab.configured.backup is None:
         raise OperationError(
             f"{phone} finds no scheduled backup of {name}, and the lab makes none, because "

@@ -89,7 +89,9 @@ def _with_backup(
     verdict: VolumeVerdict, lab: DeployedLab, phone: str, echo: Print
 ) -> VolumeVerdict:
     try:
-        if backup := inventory.newest_scheduled(lab.hosts, phone, verdict.volume):
+        if backup := inventory.newest_scheduled(
+            lab.hosts, phone, verdict.volume, passwords=lab.backup_passwords
+        ):
             return replace(verdict, copies=[*verdict.copies, backup])
     except PhoneError as error:
         echo(f"warning: {verdict.volume} may have a newer scheduled backup: {error}")

@@ -10,6 +10,7 @@ from cloudlet.operations.labs import DeployedLab
 from components.project.hints import hint
 from components.remote import shell, streams
 from components.remote.ssh import connect
+from components.storage.backups import lending
 from components.storage.backups.backup_destinations import READ_SCRIPT, age, format_time
 from components.storage.volumes.capture import in_state
 from components.storage.volumes.on_phones import FILES_SECONDS
@@ -43,7 +44,7 @@ def copy_from_backup(
     made = f"the backup of {format_time(backup.time)}"
     echo(f"reading {made}, which is {age(backup.time, now)} old")
     settings = {"ONLY": in_state(request.path), "PATTERN": _pattern(request.path)}
-    script = shell.script(READ_SCRIPT, settings)
+    script = shell.script(READ_SCRIPT, settings | lending.settings(lab.backup_passwords))
     line = shell.command_for_data(script, "open", repository, backup.maker, backup.time)
     with connect(lab.hosts[reader]) as session, streams.held(session, line, script) as dialogue:
         folder = dialogue.hear(FILES_SECONDS)

@@ -1,6 +1,7 @@
 """Finds volumes with several copies among which the user must choose, for `status` and warnings."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, cast
 
 from cloudlet.operations.labs import DeployedLab
@@ -61,6 +62,7 @@ def complete(
     """Adds file ages and scheduled backups to ``scan``, to help choose among a volume's copies."""
     backup = lab.configured.backup
     away = bool(backup and backup.addresses)
+    scan = replace(scan, passwords=lab.backup_passwords)
     return inventory.complete(scan, hosts, volumes, copies=bool(backup), away=away)
 
 

@@ -18,7 +18,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service, name_of, nodes_by_id
 from components.services.readiness.waiting import ServiceFailedError, wait_restarted
 from components.state import state_edits
-from components.storage.backups import backup_lineage
+from components.storage.backups import backup_lineage, lending
 from components.storage.failover import stores
 from components.storage.failover.program.record import OFF, Record
 from components.storage.volumes import choosing, in_swarm, on_phones, replacing
@@ -184,6 +184,8 @@ class _Handover(Move):
                 if copy.phone != self.target or self._is_in_place()
             }
         )
+        hosts, answering = self.lab_homes.hosts, self.lab_homes.scan.inventories
+        lending.hand_out_keys({name: hosts[name] for name in answering}, self.lab.backup_passwords)
         moved = state_edits.end_move(stack.read_state(), volumes, self.target, self.generation)
         stack.replace_state(moved)
         self.echo(f"{self.target} has {self.group.label}")

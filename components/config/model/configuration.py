@@ -174,7 +174,7 @@ class Configuration(Written):
     )
     backup_password: fields.Secret | None = Field(
         default=None,
-        description="the password that encrypts the scheduled backups (secret). If this setting is "
+        description="the password that opens all scheduled backups (secret). If this setting is "
         "missing, `up` generates one, and all destinations must be phones",
     )
     swarm: WrittenSwarm = Field(

@@ -1,5 +1,5 @@
-# Keeps the lab's earlier backup passwords beside the present one. Needs $PLACE.
-# None is ever deleted: a destination that was away for a year may still have any of them.
+# Keeps the lab's earlier backup passwords. Needs $PLACE.
+# They stay for good: a destination that was away for a year may still have any of them.
 # shellcheck shell=sh
 
 # A generated password waits here, beside the backups, while the phone makes none. Each line has one, in base64.

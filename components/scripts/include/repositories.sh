@@ -22,7 +22,7 @@ open_or_make() {
 	0) ;;
 	"$NO_REPOSITORY")
 		if [ -n "${2-}" ]; then
-			attempt "$1" init --from-repo "$2" --from-password-file "$PLACE/password" --copy-chunker-params
+			attempt "$1" init --from-repo "$2" --from-password-file "$KEY_FILE" --copy-chunker-params
 		else
 			attempt "$1" init
 		fi

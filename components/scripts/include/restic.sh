@@ -1,6 +1,7 @@
 # Reaches the places of copies with restic. copies_setup.sh writes the files that this needs.
 # shellcheck shell=sh
 . include/old_passwords.sh
+. include/backup_keys.sh
 . include/changes.sh
 
 PLACE=$CLOUDLET_DIR/copies
@@ -25,7 +26,11 @@ DAMAGED='a copy there is damaged'
 CANNOT_WRITE='it cannot write, because its disk is read-only, damaged or full'
 UNOPENABLE="the volume's folder there has a missing or damaged config or key; put a dot before the folder's name to start anew"
 
-password_file=$PLACE/password
+# In a call of restic, this file has the repository's present key.
+KEY_FILE=/proc/self/fd/6
+
+# Callers set this to open a repository with something else than its present key.
+other_key=''
 # Callers set this to the size of the volume that they copy.
 kilobytes=0
 
@@ -54,19 +59,20 @@ supervise() {
 	return "$status"
 }
 
-# ask REPOSITORY ARGUMENT...: restic, with our password and our SSH key. If $reads_volume is set, it follows no link in
-# the present folder.
+# ask REPOSITORY ARGUMENT...: restic, with the repository's key and our SSH key. If $reads_volume is set, it follows no
+# link in the present folder. Keys go through pipes, because a lent one must not reach the disk.
 ask() {
 	local repository="$1"
 	local status=0
-	local limit
+	local limit key
+	key=$(present_key "${1##*/}")
 	shift
 	case $1 in
 	backup | copy | forget | dump | restore) limit=$((TRANSFER_SECONDS + kilobytes / SLOWEST_KB_PER_SECOND)) ;;
 	*) limit=$QUESTION_SECONDS ;;
 	esac
 	# With few small packs under way, restic needs little memory, and reads steadily.
-	set -- restic --quiet --retry-lock 30s --repo "$repository" --password-file "$password_file" \
+	set -- restic --quiet --retry-lock 30s --repo "$repository" --password-file /proc/self/fd/0 \
 		--pack-size 4 -o sftp.connections=2 -o s3.connections=2 \
 		--cache-dir "$PLACE/cache" -o "sftp.args=$(ssh_options)" "$@"
 	if have nice; then
@@ -77,22 +83,34 @@ ask() {
 	set -- env TZ=UTC GOMAXPROCS=2 timeout -s KILL "$limit" sh -c 'echo $$ >&2; exec "$@"' sh "$@"
 	{
 		{
-			${reads_volume:+without_links} "$@" </dev/null 2>&1 >&5 5>&- || status=$?
+			printf '%s\n' "${other_key:-$key}" | ${reads_volume:+without_links} "$@" 2>&1 >&5 5>&- 6<<-END || status=$?
+				$key
+			END
 			printf '\nstatus %s\n' "$status"
 		} | supervise >&2
 	} 5>&1
 }
 
+# ask_silently REPOSITORY ARGUMENT...: as ask, but sets $status and $messages
+ask_silently() {
+	status=0
+	{ messages=$(ask "$@" 2>&1 >&4 4>&-) || status=$?; } 4>&1
+}
+
 # ask_with_any_password REPOSITORY ARGUMENT...: as ask, for reading. It does not change the password, which a lock or a
 # full disk would prevent.
 ask_with_any_password() {
-	local password_file messages status
-	# Another phone may change the password meanwhile, so the present one is also the last.
-	for password_file in "$PLACE/password" $(old_password_files) "$PLACE/password"; do
-		status=0
-		{ messages=$(ask "$@" 2>&1 >&4 4>&-) || status=$?; } 4>&1
-		[ "$status" -eq "$WRONG_PASSWORD" ] || break
-	done
+	local other_key=''
+	local line messages status
+	ask_silently "$@"
+	if [ "$status" -eq "$WRONG_PASSWORD" ]; then
+		# Another phone may change the password meanwhile, so the present one is also the last.
+		for line in $(other_keys "${1##*/}") ''; do
+			other_key=$(decode "$line")
+			ask_silently "$@"
+			[ "$status" -eq "$WRONG_PASSWORD" ] || break
+		done
+	fi
 	if [ -n "$messages" ]; then
 		printf '%s\n' "$messages" >&2
 	fi
@@ -135,7 +153,7 @@ without_stack_trace() {
 	awk '/^\t.*\.(go|s):[0-9]+$/ { held = ""; next } held != "" { print held } { held = $0 } END { print held }'
 }
 
-# reason STATUS <MESSAGES: why restic failed, in one line
+# reason STATUS [REPOSITORY] <MESSAGES: why restic failed, in one line
 reason() {
 	local messages unloaded words
 	# ssh ends its lines with CR LF.
@@ -157,7 +175,13 @@ reason() {
 	"$LOCKED":*) echo "its copies are locked; the lock of a phone that died ends after 30 minutes" ;;
 	# restic tries a bucket again and again, until its time is over.
 	"$KILLED":*'dial tcp'*) echo "it does not answer" ;;
-	"$WRONG_PASSWORD":*) echo "the password is wrong, because its copies have another one" ;;
+	"$WRONG_PASSWORD":*)
+		if [ -n "${2-}" ] && lacks_key "${2##*/}"; then
+			echo "$PHONE lacks the key of this volume"
+		else
+			echo "the password is wrong, because its copies have another one"
+		fi
+		;;
 	*'sftp: no space left'*) echo "its disk is full" ;;
 	# SFTP has one code for most errors.
 	*SSH_FX_FAILURE*) echo "$CANNOT_WRITE" ;;
@@ -188,11 +212,11 @@ attempt() {
 	if [ "$status" -eq "$INCOMPLETE" ] && [ -n "${reads_volume-}" ]; then
 		messages=$(printf '%s\n' "$messages" | grep -iEv "^$|$CHANGED_MEANWHILE|changed type|at least one source file") || return 0
 	fi
-	printf '%s\n' "$messages" | reason "$status"
+	printf '%s\n' "$messages" | reason "$status" "$1"
 	return "$status"
 }
 
-# replace_keys REPOSITORY: replaces the keys that $password_file opens, and may then fail with $WRONG_PASSWORD.
+# replace_keys REPOSITORY: replaces the keys that $other_key opens, and may then fail with $WRONG_PASSWORD.
 # restic replaces one key at a time, and an interrupted or simultaneous change leaves a password with two.
 replace_keys() {
 	local status=0
@@ -205,14 +229,15 @@ replace_keys() {
 		return "$status"
 	fi
 	for _ in $(printf '%s\n' "$keys" | grep -xE '[0-9a-f]{64}'); do
-		attempt "$1" key passwd --new-password-file "$PLACE/password" || return
+		attempt "$1" key passwd --new-password-file "$KEY_FILE" || return
 	done
 }
 
-# renew REPOSITORY: replaces each key that an earlier password opens. If it fails, it prints the reason.
+# renew REPOSITORY: replaces each key that one of the other keys opens. If it fails, it prints the reason.
 renew() {
-	local password_file why status
-	for password_file in $(old_password_files); do
+	local other_key line why status
+	for line in $(other_keys "${1##*/}"); do
+		other_key=$(decode "$line")
 		status=0
 		why=$(replace_keys "$1") || status=$?
 		if [ "$status" -ne 0 ] && [ "$status" -ne "$WRONG_PASSWORD" ]; then
@@ -220,7 +245,7 @@ renew() {
 			return "$status"
 		fi
 	done
-	password_file=$PLACE/password
+	other_key=''
 	attempt "$1" unlock
 }
 
@@ -321,7 +346,7 @@ snapshots() {
 	answer=$(ask_with_any_password "$1" snapshots --no-lock --json 2>&1) || status=$?
 	[ "$status" -ne "$NO_REPOSITORY" ] || return 0
 	if [ "$status" -ne 0 ]; then
-		echo "unread $(printf '%s\n' "$answer" | reason "$status")"
+		echo "unread $(printf '%s\n' "$answer" | reason "$status" "$1")"
 		# restic 0.20 lists nothing if one snapshot is damaged.
 		if ! damage "$answer" >/dev/null || ! readable=$(each_snapshot "$1"); then
 			return 0

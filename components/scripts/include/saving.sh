@@ -288,7 +288,7 @@ copy_to() {
 	[ -n "$pass" ] || form=whole
 	check_room "$1" "$2" "$form" || return
 	open_locked "$2" "$first" || return
-	why=$(attempt "$2" copy --from-repo "$first" --from-password-file "$PLACE/password") && return
+	why=$(attempt "$2" copy --from-repo "$first" --from-password-file "$KEY_FILE") && return
 	if ! contains "$why" "$DAMAGED"; then
 		echo "$why"
 		return 1
@@ -296,7 +296,7 @@ copy_to() {
 	# restic 0.20 copies nothing from a place with a damaged snapshot, unless it gets the ids of the others.
 	readable=$(snapshots "$first" | awk '$1 != "unread" { print $5 }' | tr + ' ')
 	# shellcheck disable=SC2086 # a list of snapshots
-	attempt "$2" copy --from-repo "$first" --from-password-file "$PLACE/password" $readable
+	attempt "$2" copy --from-repo "$first" --from-password-file "$KEY_FILE" $readable
 }
 
 # spread VOLUME: copies its backup to as many places as it needs, and writes down how that went

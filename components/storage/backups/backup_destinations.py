@@ -2,7 +2,7 @@
 
 import hashlib
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, Self
@@ -11,12 +11,15 @@ from components.base.durations import format_duration
 from components.compose.folders.data_folders import is_release
 from components.compose.identifiers import BACKUP_LABEL
 from components.compose.storage import is_local_data
+from components.placement.constraints import Node
+from components.placement.groups import meets
 
 if TYPE_CHECKING:
     from components.compose import Service, StackSpec
     from components.config import BackupConfig, PhoneConfig
 
 READ_SCRIPT = "read_copies.sh"
+PASSWORDS_SCRIPT = "copy_passwords.sh"
 # The SFTP user with which other phones store their backups on a phone.
 GUEST = "cloudlet-copies"
 # With two backups, the data survives if its phone and one more die.
@@ -124,6 +127,35 @@ def declared(stacks: Iterable[StackSpec], phone: str) -> list[str]:
         repository = f"{volume}@{phone}" if is_global else volume
         lines.add(f"{volume} {repository} {owners.setdefault(volume, stack)}")
     return sorted(lines)
+
+
+def expected(stacks: Iterable[StackSpec], node: Node, protected: Container[str]) -> list[str]:
+    """Returns the repositories of the volumes that can come to a phone without the computer: those
+    of the ``protected`` stacks, which fail over, and those that keep no service on their phone."""
+    return sorted(
+        {
+            name
+            for stack in stacks
+            for service in stack.services.values()
+            for mount in service.mounts
+            if mount.source in volumes_of(service) and is_local_data(mount)
+            if stack.name in protected or mount.source not in service.pinned_volumes
+            if meets(node, service.placement.constraints)
+            for name in _repositories(mount.source or "", service, stack.name, node.name)
+        }
+    )
+
+
+def _repositories(volume: str, service: Service, stack: str, phone: str) -> list[str]:
+    """Returns those that a service's mount has on a phone. Leaves out names with a template for one
+    task or node, which no second phone uses."""
+    volume = re.sub(r"{{\s*\.Service\.Name\s*}}", f"{stack}_{service.name}", volume)
+    slots = range(1, service.replicas + 1)
+    if service.mode.startswith("global"):
+        names = [f"{volume}@{phone}"]
+    else:
+        names = [re.sub(r"{{\s*\.Task\.Slot\s*}}", str(slot), volume) for slot in slots or [1]]
+    return [name for name in names if "{{" not in name]
 
 
 def peers(known_hosts: Iterable[str]) -> list[str]:

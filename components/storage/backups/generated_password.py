@@ -1,6 +1,7 @@
 """The password of scheduled backups for a lab that writes none.
 
-It is a secret in Pulumi's state, and each phone has it. A new state makes a new one, and
+It is a secret in Pulumi's state, and each phone has it, so that it outlives the state and any
+one phone. `cloudlet up` moves it into the lab's file. A new state makes a new one, and
 :mod:`.password_changes` carries the backups over, as after any change of the password.
 """
 

@@ -1,8 +1,12 @@
 """Carries the scheduled backups over a change of their password.
 
 A repository keeps its password until a phone reaches it. So this resource records every password
-that the lab has had, gives them to all phones, and changes the password wherever it can. The lab's
-config file, Pulumi's state and the phones each have the passwords, and any one of them is enough.
+that the lab has had, gives the earlier ones to all phones, and changes the password wherever it
+can. The lab's config file, Pulumi's state and the phones each have the earlier passwords, and any
+one of them is enough.
+
+A repository of an older release has the password itself, and gets its volume's key in the same way.
+Until then the phones need the present password, which this resource then deletes from them.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -24,11 +28,9 @@ from components.state.records import Saved
 from components.state.storage import DeployedPasswords, DeployedVolumes
 from components.storage.volumes.on_phones import FILES_SECONDS
 
-from . import old_passwords
-from .backup_destinations import are_external
+from . import backup_keys, old_passwords
+from .backup_destinations import PASSWORDS_SCRIPT, are_external
 from .old_passwords import Leftover
-
-SCRIPT = "copy_passwords.sh"
 
 
 class _Props(TypedDict):
@@ -38,6 +40,8 @@ class _Props(TypedDict):
     # As an output, it also has those from the state and the phones.
     previous_passwords: list[str]
     is_generated: NotRequired[bool]
+    has_keys: NotRequired[bool]
+    outside: NotRequired[list[str]]
     # Only outputs: the places that are done, and the repositories that are not.
     renewed: NotRequired[list[str]]
     left: NotRequired[list[Leftover]]
@@ -52,7 +56,15 @@ class BackupPasswordsProvider(Provider):
     """Changes the repositories' password. An unreachable phone or place fails no run; it is
     recorded, and the next `up` tries it again."""
 
-    updates = ("phones", "places", "password", "is_generated", *installed.INCOMPLETE)
+    updates = (
+        "phones",
+        "places",
+        "password",
+        "is_generated",
+        "has_keys",
+        "outside",
+        *installed.INCOMPLETE,
+    )
 
     def diff(self, _id: str, _olds: _Props, _news: _Props) -> DiffResult:
         result = super().diff(_id, _olds, _news)
@@ -101,7 +113,8 @@ class BackupPasswordsProvider(Provider):
 
 class BackupPasswords(Resource, module="cloudlet", name="BackupPasswords"):
     """The present and the earlier passwords of a lab's scheduled backups. ``places`` are as in
-    ``CopiesArgs``. It must follow all ``Copies``, because the phones' SSH keys change, too."""
+    ``CopiesArgs``. It must follow all ``Copies``, because the phones' SSH keys change, too.
+    ``outside`` has the repositories that a place outside the lab may have from an earlier lab."""
 
     def __init__(
         self,
@@ -112,6 +125,7 @@ class BackupPasswords(Resource, module="cloudlet", name="BackupPasswords"):
         password: pulumi.Input[str],
         previous_passwords: Sequence[str],
         is_generated: bool = False,
+        outside: pulumi.Input[Sequence[str]] = (),
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         inputs = {
@@ -119,6 +133,8 @@ class BackupPasswords(Resource, module="cloudlet", name="BackupPasswords"):
             "places": places,
             "password": pulumi.Output.secret(password),
             "previous_passwords": pulumi.Output.secret([*previous_passwords]),
+            "has_keys": True,
+            "outside": outside,
             **({"is_generated": True} if is_generated else {}),
         }
         secrets = pulumi.ResourceOptions(additional_secret_outputs=["previous_passwords"])
@@ -131,7 +147,9 @@ def _hosts(props: _Props) -> dict[str, Host]:
 
 def _run(host: Host, *arguments: str, **settings: str) -> str:
     props: installed.InstalledProps = {"phone": host.to_inputs()}  # pyright: ignore[reportAssignmentType]
-    return installed.run(props, SCRIPT, *arguments, settings=settings, seconds=FILES_SECONDS)
+    return installed.run(
+        props, PASSWORDS_SCRIPT, *arguments, settings=settings, seconds=FILES_SECONDS
+    )
 
 
 def _read_known(host: Host) -> old_passwords.Known:
@@ -151,11 +169,13 @@ def _apply(olds: _Props, news: _Props) -> _Props:
     }
     outputs: _Props = {**news, "previous_passwords": previous, "repositories": sorted(names)}
     ready = {name: hosts[name] for name in answers}
-    if previous:
-        lines = old_passwords.encode(previous)
-        kept = query_reachable(lambda host: _run(host, "keep", OLD_PASSWORDS=lines), ready)
-        ready = {name: hosts[name] for name in kept}
-        names.update(_recorded_repositories(targeting.state()))
+    is_private = not news.get("is_generated")
+    present = news["password"].rstrip("\n")
+    knowing = [name for name, known in answers.items() if present in known.passwords]
+    # A phone that is off during an upgrade could not open its backups after they have got keys.
+    if previous or (is_private and (len(ready) == len(hosts) or not knowing)):
+        ready = _give_earlier(ready, present, previous)
+        names.update(_recorded_repositories(targeting.state()), news.get("outside", ()))
         outputs = _renew(olds, outputs, ready, names)
     if outputs.get("left") and {*previous} - {*old_passwords.of(news)}:
         echo_once(
@@ -163,9 +183,40 @@ def _apply(olds: _Props, news: _Props) -> _Props:
             f"`{hint('up')}` also writes it into {lab_source()}"
         )
     # A phone that is off may lack an earlier password, or be the only one that has it.
-    if len(ready) < len(hosts) or outputs.get("left"):
+    missed = {*hosts} - {*ready}
+    if "renewed" in outputs:
+        missed |= {place.split()[0] for place in news["places"] if place not in outputs["renewed"]}
+    if is_private and knowing:
+        missed = _forget(present, {name: hosts[name] for name in knowing}, missed)
+    if missed:
         outputs[UNSETTLED] = True
     return outputs
+
+
+def _give_earlier(
+    hosts: Mapping[str, Host], present: str, previous: Sequence[str]
+) -> dict[str, Host]:
+    """Returns the phones that have stored the ``previous`` passwords."""
+    settings = backup_keys.lent([present]) | {
+        "OLD_PASSWORDS": old_passwords.encode(previous),
+        "OLD_SEEDS": backup_keys.seeds(previous),
+    }
+    kept = query_reachable(lambda host: _run(host, "keep", **settings), hosts)
+    return {name: hosts[name] for name in kept}
+
+
+def _forget(present: str, hosts: Mapping[str, Host], missed: set[str]) -> set[str]:
+    """Deletes the present password from the phones, unless they may need it for one of the
+    ``missed`` phones and places. Returns those that the next `up` must try again."""
+    if not missed:
+        lent = backup_keys.lent([present])
+        missed = {*hosts} - {*query_reachable(lambda host: _run(host, "forget", **lent), hosts)}
+    if missed:
+        echo_once(
+            "warning: backupPassword, which opens all backups, stays on the phones until "
+            f"`{hint('up')}` has reached {', '.join(sorted(missed))}"
+        )
+    return missed
 
 
 def remember_repositories(hosts: Mapping[str, Host], saved: Saved) -> None:
@@ -186,15 +237,14 @@ def _recorded_repositories(saved: Saved) -> Iterable[str]:
 
 def _renew(olds: _Props, news: _Props, ready: Mapping[str, Host], names: Iterable[str]) -> _Props:
     """Returns ``news`` with the results of changing the password at each place that is not done."""
-    is_same = olds["password"] == news["password"] and (
-        {*olds["previous_passwords"]} == {*news["previous_passwords"]}
-    )
-    done = [place for place in olds.get("renewed", ()) if is_same and place in news["places"]]
+    done = [place for place in olds.get("renewed", ()) if _is_still_done(place, olds, news)]
     due = [place for place in news["places"] if place not in done]
-    settings = {"PASSWORD": news["password"], "VOLUME_NAMES": " ".join(sorted(names))}
+    settings = backup_keys.lent([news["password"]]) | {"VOLUME_NAMES": " ".join(sorted(names))}
     results = map_all(partial(_renew_place, ready, settings), due)
-    left = [leftover for result in results for leftover in result.left]
-    foreign = [leftover for result in results for leftover in result.foreign]
+    # If the password has never changed, no backup can have an earlier one.
+    told = results if news["previous_passwords"] else []
+    left = [leftover for result in told for leftover in result.left]
+    foreign = [leftover for result in told for leftover in result.foreign]
     for line in (*map(old_passwords.left_text, left), *map(old_passwords.foreign_text, foreign)):
         echo_once(f"warning: {line}")
     done_names = {place.partition(" ")[0] for place in done}
@@ -205,6 +255,17 @@ def _renew(olds: _Props, news: _Props, ready: Mapping[str, Host], names: Iterabl
         "left": left,
         "foreign": [old for old in olds.get("foreign", ()) if old["place"] in done_names] + foreign,
     }
+
+
+def _is_still_done(place: str, olds: _Props, news: _Props) -> bool:
+    has_new_volume = not {*news.get("outside", ())} <= {*olds.get("outside", ())}
+    return (
+        place in news["places"]
+        and olds["password"] == news["password"]
+        and {*olds["previous_passwords"]} == {*news["previous_passwords"]}
+        and olds.get("has_keys") == news.get("has_keys")
+        and not (has_new_volume and are_external([place]))
+    )
 
 
 def _renew_place(

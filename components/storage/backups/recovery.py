@@ -7,15 +7,16 @@ from functools import partial
 
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
-from components.storage.volumes import advice, inventory, on_phones, replacing
+from components.storage.volumes import advice, inventory, replacing
 from components.storage.volumes.choosing import Choice
 from components.storage.volumes.scan_model import Copy, HomeError, VolumeScan
 
-from . import backup_lineage
-from .backup_destinations import READ_SCRIPT
+from . import backup_lineage, lending
 
 
-def restore(copy: Copy, choice: Choice, hosts: Mapping[str, Host]) -> Iterator[str]:
+def restore(
+    copy: Copy, choice: Choice, hosts: Mapping[str, Host], passwords: lending.Passwords
+) -> Iterator[str]:
     """Restores a volume's scheduled backup on the volume's new phone, and yields messages.
 
     Raises:
@@ -38,7 +39,7 @@ def restore(copy: Copy, choice: Choice, hosts: Mapping[str, Host]) -> Iterator[s
                     volume=volume, stack=stack, host=host, size=copy.size or 0
                 )
             ],
-            partial(_stage, host, copy, stack),
+            partial(_stage, host, copy, stack, passwords),
             lines.append,
         )
         yield from lines
@@ -48,11 +49,10 @@ def restore(copy: Copy, choice: Choice, hosts: Mapping[str, Host]) -> Iterator[s
         )
 
 
-def _stage(host: Host, copy: Copy, stack: str) -> None:
+def _stage(host: Host, copy: Copy, stack: str, passwords: lending.Passwords) -> None:
     # By its time: if a destination stops answering now, the newest backup would be an older one.
     time = f"{datetime.fromtimestamp(copy.written, UTC):%Y-%m-%dT%H:%M:%S}"
-    bring = (READ_SCRIPT, "bring", copy.volume, stack, copy.phone, time)
-    on_phones.run(host, *bring, seconds=on_phones.FILES_SECONDS)
+    lending.read(host, passwords, "bring", copy.volume, stack, copy.phone, time)
     backup_lineage.begin(host, copy.volume, copy.as_of)
 
 
@@ -66,7 +66,9 @@ def stale_data_warnings(
         return
     for lost in sorted({*filter(scan.is_gone, hosts)} - {*choice.home}):
         with suppress(PhoneError):
-            if copy := inventory.newest_scheduled(hosts, asked[0], volume, lost):
+            if copy := inventory.newest_scheduled(
+                hosts, asked[0], volume, lost, passwords=scan.passwords
+            ):
                 yield (
                     f"{volume} was on {lost}, and is on {', '.join(choice.home)} now. If it "
                     f"started empty there, `{hint('restore', volumes=volume, phone=lost)}` "

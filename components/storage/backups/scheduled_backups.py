@@ -18,7 +18,7 @@ from components.remote import shell
 from components.remote.ssh import COMMAND_TIMEOUT_SECONDS, Host
 from components.storage.volumes.on_phones import FILES
 
-from . import old_passwords
+from . import backup_keys, old_passwords
 from .backup_destinations import are_external, machine, peers
 
 SETUP = "copies_setup.sh"
@@ -40,6 +40,8 @@ class _Props(installed.InstalledProps):
     scripts: str
     targets: NotRequired[float]
     declared: NotRequired[list[str]]
+    expected: NotRequired[list[str]]
+    is_generated: NotRequired[bool]
     previous_passwords: NotRequired[list[str]]
 
 
@@ -57,6 +59,8 @@ class CopiesProvider(installed.Installer):
         "copies",
         "targets",
         "declared",
+        "expected",
+        "is_generated",
         "known_hosts",
         "commands",
         "password",
@@ -103,7 +107,8 @@ class CopiesArgs:
     ``environment`` (variables for restic) are secret; a swarm generates an empty password. If
     ``targets`` is set, only so many of the first places get backups. The ``declared`` volumes are
     backed up even while nothing runs. Repositories may still have one of the
-    ``previous_passwords``, which are secret.
+    ``previous_passwords``, which are secret. The phone gets the keys of its own volumes and of the
+    ``expected`` repositories, and the password itself only if that ``is_generated``.
     """
 
     phones: Sequence[str]
@@ -118,6 +123,8 @@ class CopiesArgs:
     known_hosts: pulumi.Input[Sequence[str]] = ()
     targets: int = 0
     declared: Sequence[str] = ()
+    expected: Sequence[str] = ()
+    is_generated: bool = False
     previous_passwords: Sequence[str] = ()
 
 
@@ -209,16 +216,20 @@ def _variables(props: _Props) -> dict[str, str]:
     }
     # Pulumi does not keep the order of a map.
     environment = shell.assignments(dict(sorted(props["environment"].items())))
+    earlier = old_passwords.earlier(password, old_passwords.of(props))
     return {
+        "PHONE": phone,
         "SETTINGS": shell.assignments(settings),
         "PLACES": "\n".join(props["places"]),
         "DECLARED": "\n".join(props.get("declared", ())),
+        "EXPECTED": "\n".join(props.get("expected", ())),
         "COMMANDS": "\n".join(props["commands"]),
         "ENVIRONMENT": "".join(f"export {line}\n" for line in environment.splitlines()),
         "PASSWORD": password,
-        "OLD_PASSWORDS": old_passwords.encode(
-            old_passwords.earlier(password, old_passwords.of(props))
-        ),
+        "SEED": backup_keys.seed(password),
+        "IS_GENERATED": "yes" if props.get("is_generated") else "",
+        "OLD_PASSWORDS": old_passwords.encode(earlier),
+        "OLD_SEEDS": backup_keys.seeds(earlier),
         "KEY": private_key(password, phone),
         "PUBLIC_KEYS": public_keys(password, props["phones"]),
         "KNOWN_HOSTS": "\n".join(props["known_hosts"]),

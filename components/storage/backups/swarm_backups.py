@@ -24,11 +24,13 @@ from .scheduled_backups import Copies, CopiesArgs
 
 @dataclass(frozen=True, kw_only=True)
 class Backups:
-    """``copies`` has each phone's resource. The backups can be read once ``passwords`` is done."""
+    """``copies`` has each phone's resource. The backups can be read once ``passwords`` is done,
+    with the passwords in ``lent``."""
 
     copies: Sequence[Copies] = ()
     passwords: Sequence[BackupPasswords] = ()
     are_external: pulumi.Input[bool] = False
+    lent: Sequence[pulumi.Input[str]] = ()
 
 
 def default_settings(
@@ -103,7 +105,13 @@ def make(
     copies = [
         Copies(
             f"{name}-copies",
-            replace(settings[name], phone=phone.host, known_hosts=known_hosts, password=password),
+            replace(
+                settings[name],
+                phone=phone.host,
+                known_hosts=known_hosts,
+                password=password,
+                is_generated=is_generated,
+            ),
             options(DeployedCopies, f"{name}-copies", partial(_saved_copies, phone), phone),
         )
         for name, phone in swarm.phones.items()
@@ -111,6 +119,9 @@ def make(
     places = pulumi.Output.all(*(args.places for args in settings.values())).apply(
         lambda lists: sorted({place for one in lists for place in one})
     )
+    # With a generated password, all destinations are phones, whose addresses may be unknown yet.
+    are_external = False if is_generated else places.apply(backup_destinations.are_external)
+    names = sorted({line.split()[1] for args in settings.values() for line in args.declared})
     passwords = BackupPasswords(
         name := f"{prefix}backup-passwords",
         phones={name: phone.host for name, phone in swarm.phones.items()},
@@ -118,11 +129,11 @@ def make(
         password=password,
         previous_passwords=first.previous_passwords,
         is_generated=is_generated,
+        outside=pulumi.Output.from_input(are_external).apply(lambda has: names if has else []),
         opts=options(DeployedPasswords, name, partial(_saved_passwords, swarm), *copies),
     )
-    # With a generated password, all destinations are phones, whose addresses may be unknown yet.
-    are_external = False if is_generated else places.apply(backup_destinations.are_external)
-    return Backups(copies=copies, passwords=[passwords], are_external=are_external)
+    lent = () if is_generated else (password, *first.previous_passwords)
+    return Backups(copies=copies, passwords=[passwords], are_external=are_external, lent=lent)
 
 
 async def _saved_copies(phone: Phone, saved: Saved) -> list[DeployedCopies]:

@@ -20,6 +20,7 @@ from components.project import run_options
 from components.project.hints import hint
 from components.remote.parallel import query_all
 from components.remote.ssh import Host, PhoneError
+from components.storage.backups.backup_keys import NO_KEY
 from components.storage.volumes import advice, inventory, on_phones
 
 from .kept_files import versions
@@ -201,15 +202,22 @@ def _only_in_backup(folder: DataFolder, hosts: Mapping[str, Host], asked: str) -
     try:
         try:
             copy = inventory.newest_scheduled(hosts, asked, folder.plain_volume)
-        except PhoneError:
+        except PhoneError as error:
+            if NO_KEY in str(error):
+                raise
             # A phone that is off must not block a new folder.
             copy = inventory.newest_scheduled(hosts, asked, folder.plain_volume, only_away=True)
     except PhoneError as error:
+        # That a backup exists is all that this check needs to know.
+        if NO_KEY in str(error):
+            return _mirror_advice(folder, "a scheduled backup")
         return f"{folder.path} may have more files in a backup. {error}. {_prune_advice(folder)}"
-    if copy is None:
-        return ""
+    return "" if copy is None else _mirror_advice(folder, advice.describe(copy))
+
+
+def _mirror_advice(folder: DataFolder, backup: str) -> str:
     return (
-        f"{folder.path} may lack files of {advice.describe(copy)}. To restore them, write "
+        f"{folder.path} may lack files of {backup}. To restore them, write "
         f"{ROLE}: mirror at its mount, and run `{hint('up')}`. The mount ({folder.mount.place}) "
         f"then reads {folder.mount_line(FolderRole.MIRROR)}. {_prune_advice(folder)}"
     )

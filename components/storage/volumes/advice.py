@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from components.base.durations import format_duration
 from components.project.hints import hint
 from components.project.program_terms import by_form, lab_source
-from components.storage.backups import old_passwords
+from components.storage.backups import backup_keys, old_passwords
 
 from .decision import DataState, VolumeVerdict
 from .scan_model import Copy, Kind, VolumeScan
@@ -136,6 +136,11 @@ def _step_to_read_backups(volume: str, scan: VolumeScan) -> str:
         return f"`{hint('up')}` starts Docker, and looks for the backups"
     if NO_SETTINGS in scan.unreadable[volume]:
         return step_to_enable_backups()
+    if backup_keys.NO_KEY in scan.unreadable[volume]:
+        return (
+            f"`{hint('up')}` opens the backups with backupPassword, unless the lab's file has "
+            "cloudlet:backup: false"
+        )
     if old_passwords.WRONG_PASSWORD in scan.unreadable[volume]:
         return f"to open the backups, {old_passwords.step_to_add()}"
     return (

@@ -12,7 +12,7 @@ from components.project.hints import hint
 from components.remote.engine_api import REQUEST_TIMEOUT_SECONDS, engine
 from components.remote.parallel import map_all, query_all, query_reachable
 from components.remote.ssh import Host, PhoneError, UnreachableError
-from components.storage.backups import moments
+from components.storage.backups import lending, moments
 from components.storage.backups.backup_destinations import (
     READ_SCRIPT,
     Snapshot,
@@ -345,7 +345,7 @@ def _with_scheduled_copies(
             reader_of[volume] = hosts[_best_reader(keepers[volume] or readers, scan)]
             task = "newest" if may_be_in_lab else "newest_away"
             try:
-                if backups := _scheduled(reader_of[volume], task, volume):
+                if backups := _scheduled(reader_of[volume], scan.passwords, task, volume):
                     newest[volume] = backups[0]
             except PhoneError as error:
                 unreadable[volume] = str(error)
@@ -353,13 +353,13 @@ def _with_scheduled_copies(
             unreadable[volume] = (
                 f"Scheduled backups of {volume} may exist, but no phone can read them yet"
             )
-    chosen = _of_one_moment(newest, reader_of)
+    chosen = _of_one_moment(newest, reader_of, scan.passwords)
     archived = [_as_copy(hosts, volume, backup) for volume, backup in chosen.items()]
     return replace(scan, archived=[*scan.archived, *archived], unreadable=unreadable)
 
 
 def _of_one_moment(
-    newest: Mapping[str, Snapshot], reader_of: Mapping[str, Host]
+    newest: Mapping[str, Snapshot], reader_of: Mapping[str, Host], passwords: lending.Passwords
 ) -> dict[str, Snapshot]:
     """Goes back to backups that fit together, if a phone died between those of one moment. `status`
     then offers the newer one."""
@@ -368,7 +368,7 @@ def _of_one_moment(
         listed[volume] = [newest[volume]]
         # Without the list, the newest backup is the only one that is known.
         with suppress(PhoneError):
-            backups = _scheduled(reader_of[volume], "list", volume)
+            backups = _scheduled(reader_of[volume], passwords, "list", volume)
             listed[volume] += [
                 backup for backup in backups if not backup.is_behind and backup != newest[volume]
             ]
@@ -408,18 +408,26 @@ def _best_reader(phones: Sequence[str], scan: VolumeScan) -> str:
 
 
 def newest_scheduled(
-    hosts: Mapping[str, Host], asked: str, volume: str, maker: str = "", *, only_away: bool = False
+    hosts: Mapping[str, Host],
+    asked: str,
+    volume: str,
+    maker: str = "",
+    *,
+    only_away: bool = False,
+    passwords: lending.Passwords = (),
 ) -> Copy | None:
     """Returns the volume's newest scheduled backup, optionally only from the phone ``maker``, or
     only outside the lab. Raises PhoneError if the phone ``asked`` finds none, and cannot read some
     restic repository."""
-    backups = _scheduled(hosts[asked], "newest_away" if only_away else "newest", volume, maker)
+    task = "newest_away" if only_away else "newest"
+    backups = _scheduled(hosts[asked], passwords, task, volume, maker)
     return _as_copy(hosts, volume, backups[0]) if backups else None
 
 
-def _scheduled(reader: Host, task: str, volume: str, maker: str = "") -> list[Snapshot]:
-    seconds = on_phones.FILES_SECONDS
-    lines = on_phones.run(reader, READ_SCRIPT, task, volume, maker, seconds=seconds).splitlines()
+def _scheduled(
+    reader: Host, passwords: lending.Passwords, task: str, volume: str, maker: str = ""
+) -> list[Snapshot]:
+    lines = lending.read(reader, passwords, task, volume, maker).splitlines()
     return [Snapshot.parse(line) for line in lines if line and not line.startswith("unread ")]
 
 

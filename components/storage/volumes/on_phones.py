@@ -121,10 +121,16 @@ def list_all(
     return [row for rows in map_all(rows_of, hosts.values()) for row in rows]
 
 
-def run(host: Host, script: str, *arguments: str, seconds: float = QUERY_SECONDS) -> str:
-    """Runs a script on the phone, and returns its stdout."""
+def run(
+    host: Host,
+    script: str,
+    *arguments: str,
+    seconds: float = QUERY_SECONDS,
+    settings: Mapping[str, str] | None = None,
+) -> str:
+    """Runs a script on the phone, and returns its stdout. ``settings`` may be secret."""
     with connect(host) as session:
-        return run_script(session, script, *arguments, seconds=seconds)
+        return run_script(session, script, *arguments, settings=settings, seconds=seconds)
 
 
 def refuse_unmanaged(hosts: Mapping[str, Host], holders: Mapping[str, Collection[str]]) -> None:

@@ -9,6 +9,8 @@ from enum import StrEnum
 from functools import cached_property
 from typing import Self
 
+from pydantic import SecretStr
+
 from components.base.errors import CloudletError
 from components.placement.constraints import Node
 from components.project.program_terms import lab_source
@@ -129,7 +131,8 @@ class VolumeScan:
     that file. ``replaced`` lists new phones that took an old phone's name. ``faults`` has the error
     of each phone that answered but could not be scanned. ``archived`` lists backups, and
     ``unreadable`` has the error of each volume whose backups could not be listed. ``folders`` has,
-    by phone, the sources of bind mounts that exist there, and whether each has files."""
+    by phone, the sources of bind mounts that exist there, and whether each has files. The
+    ``passwords`` open the scheduled backups."""
 
     nodes: Mapping[str, Node]
     inventories: Mapping[str, Inventory]
@@ -140,6 +143,7 @@ class VolumeScan:
     archived: Sequence[Copy] = ()
     unreadable: Mapping[str, str] = frozendict()
     folders: Mapping[str, Mapping[str, bool]] = frozendict()
+    passwords: Sequence[SecretStr] = ()
 
     def why_silent(self, *phones: str) -> str:
         """Explains why the phones were not scanned. Names those that do not answer together."""

@@ -3,10 +3,11 @@
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
-from typing import Any, TypedDict
+from typing import Any, NotRequired, TypedDict
 
 import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
+from pydantic import SecretStr
 
 from components.dynamic import Provider, echo_once
 from components.dynamic.props import UNSETTLED
@@ -17,7 +18,7 @@ from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
 from components.state import retired
-from components.storage.backups import backup_lineage, recovery
+from components.storage.backups import backup_lineage, lending, recovery
 from components.storage.failover import standby, stores
 from components.storage.failover.program.lineage import NO_GENERATION, Generation, begun_at
 
@@ -36,6 +37,7 @@ class _Inputs(TypedDict):
     groups: list[dict[str, Any]]  # the fields of :class:`VolumeGroup`
     copies: bool
     away: bool
+    passwords: NotRequired[list[str]]
 
 
 class _Outputs(inventory.StoredProps, total=False):
@@ -103,7 +105,7 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
     """Assigns each volume to a phone. Fails if a change would separate a service from its data.
 
     Each of ``phones`` is a ``PhoneProps``. ``copies`` is true if the lab has scheduled backups, and
-    ``away`` if they are stored outside the lab.
+    ``away`` if they are stored outside the lab. The ``passwords`` open them.
 
     The outputs are keyed by volume: ``homes`` has the phones that store it, ``generations`` the
     version number of its data, and ``doubts`` a message if its services must not start until the
@@ -122,6 +124,7 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
         groups: Sequence[VolumeGroup],
         copies: bool,
         away: pulumi.Input[bool],
+        passwords: Sequence[pulumi.Input[str]] = (),
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         inputs = {
@@ -137,6 +140,7 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
             ],
             "copies": copies,
             "away": away,
+            **({"passwords": pulumi.Output.secret([*passwords])} if passwords else {}),
             "homes": None,
             "generations": None,
             "doubts": None,
@@ -182,6 +186,7 @@ def _assign_homes(
     has_backups = props["copies"]
     # The phones keep their backup repositories until the end of the `up` that disables backups.
     away = props["away"] if has_backups else stored.get("away", False)
+    scan = replace(scan, passwords=[*map(SecretStr, props.get("passwords", ()))])
     scan = inventory.complete(scan, hosts, volumes, copies=has_backups, away=away)
     scan = inventory.with_folders(scan, hosts, groups)
 
@@ -189,10 +194,11 @@ def _assign_homes(
     scan = _retire_outdated_stores(groups, choices, scan, hosts)
     assignment = _apply_choices(choices, scan, hosts, has_copies=has_backups)
     if has_backups:
+        lending.hand_out_keys({phone: hosts[phone] for phone in scan.inventories}, scan.passwords)
         _warn_of_restored_data(assignment, scan, hosts)
 
     outputs: dict[str, Any] = {
-        **props,
+        **{key: value for key, value in props.items() if key != "passwords"},
         "homes": assignment.homes,
         "generations": assignment.generations,
         "seen": _volumes_seen(scan),
@@ -296,7 +302,7 @@ def _settle(
     verdict = choice.verdicts[volume]
     lines: Iterable[str] = ()
     if verdict.outcome is DataState.RESTORE and verdict.best:
-        lines = recovery.restore(verdict.best, choice, hosts)
+        lines = recovery.restore(verdict.best, choice, hosts, scan.passwords)
     elif verdict.homes and has_copies:
         lines = recovery.stale_data_warnings(volume, choice, scan, hosts)
     for line in lines:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import yaml
 
+from components.storage.backups import backup_keys
+from tests.support.backup_phone import key_of
 from tests.support.lab import phones
 from tests.support.lab.harness import wait_for
 from tests.support.lab.orders import DATABASE, STORAGE
@@ -60,6 +62,21 @@ def copy(lab, volumes=((HOLDER, VOLUME),)):
     for phone, volume in volumes:
         reason = failure(lab, phone, volume)
         assert not reason, reason
+
+
+def knowing(lab, volume, password=PASSWORD):
+    """The phones that store something which yields the key of the volume's backups."""
+    secrets = (password, backup_keys.seed(password), key_of(volume, password))
+    patterns = " ".join(f"-e {secret}" for secret in secrets)
+    folders = "/var/lib/cloudlet* /run/cloudlet* /tmp"
+    search = f"grep -rlsF -D skip {patterns} {folders} || true"
+    return [phone for phone in sorted(lab.value("phones")) if lab.on(phone, search)]
+
+
+def opens(lab, phone, volume, password):
+    """Whether restic opens the backups that the phone stores of this volume."""
+    keys = f"restic --no-cache --no-lock -r {KEPT}/{volume} list keys 2>/dev/null || true"
+    return bool(lab.on(phone, f"RESTIC_PASSWORD={password} {keys}").strip())
 
 
 def empty(lab):

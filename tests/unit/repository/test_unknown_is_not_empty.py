@@ -36,7 +36,8 @@ IN_PYTHON = {
     "the caller learns which phones have failed": """
         claiming.claim_reachable backup_status.collect_reports inventory.with_ages standby.ask
         image_records._read_phones carry_over.collect health._ask_swarm lab_lock._hold_lock
-        moved.find password_changes._apply inventory.with_folders""",
+        moved.find password_changes._apply password_changes._give_earlier password_changes._forget
+        inventory.with_folders""",
     "`status` reports the silent phone itself": "unsaved.collect",
     "`status` reports a configuration that does not load": "after_up._ask_for_copy",
     "it asks only the phones that have just answered": "on_phones.list_all",

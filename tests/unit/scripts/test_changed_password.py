@@ -24,7 +24,7 @@ from components.phones import installed
 from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.storage.backups.password_changes import BackupPasswordsProvider
 from components.storage.backups.scheduled_backups import CopiesProvider
-from tests.support.backup_phone import NAS, PLACE, BackupPhone
+from tests.support.backup_phone import NAS, PLACE, BackupPhone, key_of
 from tests.support.catalogue_samples import FileLab, encrypted
 from tests.support.file_trees import write
 
@@ -56,9 +56,9 @@ class Owner:
         monkeypatch.setattr(installed, "run", self._run)
         self.laptop = Laptop.at(folder, backup={"to": [place]}, backupPassword=encrypted("first"))
         self.loses_phone()
-        self.up()
         for volume in (PHOTOS, REMOVED):
             write(self.phone.data(volume), FILES)
+        self.up()
         self.phone.runs(PHOTOS, REMOVED)
         self.phone.round()
 
@@ -74,11 +74,9 @@ class Owner:
         self.phone = BackupPhone(
             self.folder / f"phone{next(self.numbers)}", self.folder / "servers"
         )
-        fake, self.is_on = self.phone.fake, True
-        (fake.root / PLACE / "password").unlink()
-        restic = fake.place_of("restic").read_text()
-        fake.program("restic", f'[ "$2" != --help ] || exec echo --stdin-from-command\n{restic}')
-        fake.program("ssh", "")
+        self.is_on = True
+        (self.phone.fake.root / PLACE / "password").unlink()
+        self.phone.prepare_setup()
 
     def sets(self, password, name="backupPassword"):
         self.monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(password.encode())))
@@ -94,7 +92,10 @@ class Owner:
         shared = {key: vars(args)[key] for key in ("places", "password", "previous_passwords")}
         return {
             "Copies": (CopiesProvider(), vars(args) | {"phone": host, "scripts": "1"}),
-            "BackupPasswords": (BackupPasswordsProvider(), shared | {"phones": {"phone-1": host}}),
+            "BackupPasswords": (
+                BackupPasswordsProvider(),
+                shared | {"phones": {"phone-1": host}, "has_keys": True},
+            ),
         }
 
     def plain_up(self, until=""):
@@ -124,18 +125,29 @@ class Owner:
         ]
 
     def passwords(self, volume):
-        keys = self.phone.servers.glob(f"*/{volume}/keys/*")
-        return sorted(key.read_text().strip() for key in keys)
+        """The password from which each key of the volume's repository derives."""
+        sources = {key_of(volume, password): password for password in ("first", "second", "third")}
+        keys = [key.read_text().strip() for key in self.phone.servers.glob(f"*/{volume}/keys/*")]
+        return sorted(sources.get(key, f"the key {key}") for key in keys)
+
+    def adds_key(self, volume, password):
+        key = {f"keys/{'f' * 64}": f"{key_of(volume, password)}\n".encode()}
+        write(self.phone.servers / "nas" / volume, key)
+
+    def files(self, volume):
+        backup = self.laptop.lab().backup
+        lent = [one.get_secret_value() for one in (backup.password, *backup.previous_passwords)]
+        return self.phone.files(volume, passwords=lent)
 
     def assert_recovers(self, password):
         self.phone.off()
         self.up()
-        assert self.phone.files(PHOTOS) == FILES
+        assert self.files(PHOTOS) == FILES
         assert self.passwords(PHOTOS) == [password]
         # Only the first phone knows that the removed stack was this lab's.
         if self.phone.fake.root.is_relative_to(self.folder / "phone0"):
             assert self.passwords(REMOVED) == [password]
-        assert self.phone.files(REMOVED) == FILES
+        assert self.files(REMOVED) == FILES
         assert (self.status(), self.up()) == ([], [])
 
 
@@ -269,6 +281,9 @@ def test_a_file_that_only_pulumi_can_read_gets_the_password_too(owner):
 
 def changed_by_an_older_release(owner):
     owner.sets_with_pulumi("second")
+    shutil.rmtree(owner.phone.fake.root / PLACE / "keys")
+    for key in owner.phone.servers.glob("*/*/keys/*"):
+        key.write_text("first\n")
     owner.phone.fake.write(f"{PLACE}/password.old", "first\n")
     owner.phone.fake.write(f"{PLACE}/password", "second\n")
     state = owner.laptop.state
@@ -289,7 +304,7 @@ def test_the_owner_can_enter_a_password_that_nothing_has_kept(owner):
     changed_by_an_older_release(owner)
     owner.loses_phone()
     owner.up()
-    assert "the password is wrong" in owner.phone.backups(PHOTOS).unread[0]
+    assert "the password is wrong" in owner.phone.backups(PHOTOS, ["second"]).unread[0]
     owner.sets("a wrong guess", "previousSecrets.backupPassword")
     owner.up()
     warnings = [*backup_status.with_unknown_password(owner.laptop.resources())]
@@ -316,13 +331,13 @@ def test_a_locked_repository_is_named_and_restored_with_its_old_password(owner):
 
 def test_a_power_cut_during_the_change_leaves_no_old_key(owner):
     owner.sets("second")
-    write(owner.phone.servers / "nas" / PHOTOS, {f"keys/{'f' * 64}": b"second\n"})
+    owner.adds_key(PHOTOS, "second")
     owner.up()
     assert owner.passwords(PHOTOS) == ["second", "second"]
 
 
 def test_a_password_that_has_two_keys_is_revoked_completely(owner):
-    write(owner.phone.servers / "nas" / PHOTOS, {f"keys/{'f' * 64}": b"first\n"})
+    owner.adds_key(PHOTOS, "first")
     owner.sets("second")
     owner.up()
     assert owner.passwords(PHOTOS) == ["second", "second"]
@@ -330,7 +345,8 @@ def test_a_password_that_has_two_keys_is_revoked_completely(owner):
 
 def test_another_labs_backups_in_the_same_folder_keep_their_password(owner):
     nas = owner.phone.servers / "nas"
-    shutil.copytree(nas / PHOTOS, nas / "their_data")
+    shutil.copytree(nas / PHOTOS, nas / "their_data", ignore=lambda *_: ["keys"])
+    owner.adds_key("their_data", "first")
     owner.sets("second")
     owner.up()
     assert (owner.passwords(PHOTOS), owner.passwords("their_data")) == (["second"], ["first"])
@@ -344,7 +360,7 @@ def test_backups_of_an_unknown_volume_are_named_only_if_they_keep_an_old_key(own
     owner.sets("second")
     owner.up()
     if has_old_key:
-        write(owner.phone.servers / "nas" / REMOVED, {f"keys/{'f' * 64}": b"first\n"})
+        owner.adds_key(REMOVED, "first")
     (owner.phone.servers / "nas" / "no_repository").mkdir()
     before = owner.passwords(REMOVED)
     owner.loses_phone()

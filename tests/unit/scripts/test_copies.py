@@ -44,7 +44,7 @@ while [ $# -gt 0 ]; do
 	--from-repo) there=$(folder "$2"); shift ;;
 	--tag) tag=$2; shift ;;
 	--host) host=$2; shift ;;
-	--password-file) password=${2##*/}; shift ;;
+	--password-file) password=$(cat "$2"); shift ;;
 	--) shift; break ;;
 	--time) shift ;;
 	-o | --*password-file | --cache-dir | --retry-lock | --stdin-filename | --pack-size) shift ;;
@@ -59,7 +59,7 @@ done
 [ ! -e "$STATE/says" ] || { cat "$STATE/says" >&2; exit "$(cat "$STATE/status")"; }
 case $words in
 " unlock")
-	[ ! -e "$STATE/wrong" ] || [ "$password" = password.old ] || exit 12
+	[ ! -e "$STATE/wrong" ] || [ "$password" = secret ] || exit 12
 	[ -d "$here" ] || exit 10 ;;
 " init") mkdir "$here" ;;
 " list keys") printf '%064d\\n' 1 ;;

@@ -10,6 +10,7 @@ import shutil
 import pytest
 import yaml
 
+from tests.support.backup_phone import key_of
 from tests.support.file_trees import facts, write
 from tests.support.lab import copies, nas, volume_data
 from tests.support.lab.harness import LOOPBACK
@@ -60,10 +61,10 @@ class Owner:
 
 
 def opening(volume):
-    """Returns the passwords that open the volume's repository on the NAS."""
+    """Returns the passwords whose key opens the volume's repository on the NAS."""
     restic = f"restic --no-cache --no-lock -r ~cloudlet/copies/{volume} list keys >/dev/null 2>&1"
-    each = f"for p in {' '.join(PASSWORDS)}; do ! RESTIC_PASSWORD=$p {restic} || echo $p; done"
-    return nas.on_server(each).split()
+    tries = (f"! RESTIC_PASSWORD={key_of(volume, it)} {restic} || echo {it}" for it in PASSWORDS)
+    return nas.on_server("; ".join(tries)).split()
 
 
 @pytest.fixture(scope="module")

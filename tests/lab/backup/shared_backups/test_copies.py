@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.support.backup_phone import key_of
 from tests.support.lab import copies
 from tests.support.lab.copies import COPIES_DIR, HOLDER, KEEPER, KEPT, PASSWORD
 from tests.support.lab.harness import LOOPBACK, command_lines
@@ -39,6 +40,7 @@ class TestAScheduledCopy:
         assert f"{DATABASE} was on {STORAGE} only. {STORAGE} now has its newest backup, " in said
         assert orders(lab) == before
         assert not [line for line in seen if PASSWORD in line]
+        assert copies.knowing(lab, DATABASE) == [STORAGE]
 
     def test_is_made_by_the_new_phone_too_and_nothing_is_left_to_change(self, lab):
         copies.make_due(lab, STORAGE, DATABASE)
@@ -80,8 +82,9 @@ class TestTheStatus:
         try:
             assert "may still have" not in lab.up().ok().output
             keys = f"restic --no-cache --no-lock -r {KEPT}/{DATABASE} list keys"
-            assert len(lab.on(KEEPER, f"RESTIC_PASSWORD=another {keys}").split()) == 1
-            lab.on(STORAGE, f"echo a-typo >{COPIES_DIR}/password")
+            key = key_of(DATABASE, "another")
+            assert len(lab.on(KEEPER, f"RESTIC_PASSWORD={key} {keys}").split()) == 1
+            lab.on(STORAGE, f"echo a-typo >{COPIES_DIR}/keys/{DATABASE}")
             assert f"{KEEPER}: the password is wrong" in failure_in_status(lab)
         finally:
             lab.config.write_bytes(configuration)

@@ -9,6 +9,8 @@ from contextlib import ExitStack, contextmanager
 import pytest
 
 from components.remote import shell
+from components.storage.backups import backup_keys
+from tests.support.backup_phone import key_of
 from tests.support.lab import phones, power
 from tests.support.lab.copies import (
     BESIDE,
@@ -19,6 +21,7 @@ from tests.support.lab.copies import (
     KEEPER,
     KEPT,
     MOVED,
+    PASSWORD,
     VOLUME,
     copy,
     empty,
@@ -63,8 +66,9 @@ def with_one_keeper(lab, phone):
 @pytest.fixture(scope="class")
 def notes(lab):
     """The volume has one copy, with the note `first`."""
+    script = shell.script("read_copies.sh", backup_keys.lent([PASSWORD]))
     for phone in (HOLDER, KEEPER):
-        lab.on(phone, f"printf %s {shlex.quote(shell.script('read_copies.sh'))} >{READER}")
+        lab.on(phone, f"printf %s {shlex.quote(script)} >{READER}")
     phones.switch(lab, HOLDER, "stop", "cloudlet-copies")
     for phone in lab.value("phones"):
         lab.on(phone, f"rm -rf {KEPT}/{VOLUME}")
@@ -133,7 +137,8 @@ class TestOlderCopies:
         copy(notes)
         write(notes, "later")
         locks = f"{KEPT}/{VOLUME}/locks"
-        restic = f"restic --no-cache --repo {KEPT}/{VOLUME} --password-file {COPIES_DIR}/password"
+        key = key_of(VOLUME, PASSWORD)
+        restic = f"RESTIC_PASSWORD={key} restic --no-cache --repo {KEPT}/{VOLUME}"
         notes.on(
             KEEPER,
             f"""{restic} prune >/dev/null 2>&1 &

@@ -285,7 +285,7 @@ def test_the_scan_gains_only_the_backups_outside_the_lost_lab(tmp_path, monkeypa
     monkeypatch.setattr(restore_plan, "backup_args", lambda *_: {"phone-1": None})
     monkeypatch.setattr(restore_plan.scheduled_backups, "install", lambda *_: None)
     monkeypatch.setattr(
-        inventory, "newest_scheduled", lambda *_, only_away: away if only_away else OUTDATED
+        inventory, "newest_scheduled", lambda *_, only_away, **__: away if only_away else OUTDATED
     )
     own = lab(tmp_path, PHONES)
     before = replace(scan(phones=PHONES), stored=StoredHomes(homes=ON_PHONE_3["homes"]))

@@ -7,14 +7,16 @@ from datetime import UTC, datetime
 import pytest
 from pydantic import SecretStr
 
-from components.compose import Mount, Service, StackSpec
+from components.compose import Mount, Placement, Service, StackSpec
 from components.config import BackupConfig
+from components.placement.constraints import Node
 from components.storage.backups.backup_destinations import (
     age,
     are_external,
     commands,
     copies,
     declared,
+    expected,
     format_duration,
     places,
     ssh_place,
@@ -105,3 +107,19 @@ def test_the_volumes_of_jobs_and_stopped_services_are_declared_unless_they_are_r
         "dumps dumps shop",
         "log log@phone-1 shop",
     ]
+
+
+@pytest.mark.parametrize(
+    ("protected", "role", "keys"),
+    [((), "worker", []), (["app"], "worker", ["app_data"]), (["app"], "manager", [])],
+)
+def test_each_phone_that_may_become_a_standby_gets_the_key(protected, role, keys):
+    service = Service(
+        name="db",
+        image="db",
+        mounts=(Mount(type="volume", source="app_data", target="/data"),),
+        pinned_volumes=("app_data",),
+        placement=Placement(constraints=("node.role == worker",)),
+    )
+    node = Node(name="phone-2", role=role, labels={}, availability="active")
+    assert expected([StackSpec(name="app", services={"db": service})], node, protected) == keys

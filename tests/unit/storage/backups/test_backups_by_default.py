@@ -88,3 +88,32 @@ def test_a_written_password_is_used_instead_of_a_generated_one():
     made = deployed(lab, backupPassword="a-second-drawer")
     assert {plain(it.inputs["password"]) for it in made.of("Copies")} == {"a-second-drawer"}
     assert made.of("GeneratedPassword") == []
+
+
+KINDS = """
+services:
+  pinned: {image: a, volumes: ["pinned:/data"]}
+  roaming:
+    image: a
+    volumes: ["roaming:/data"]
+    deploy:
+      labels: {cloudlet.leaves-volume: "true"}
+      placement: {constraints: [node.role == worker]}
+  slots: {image: a, volumes: ["slots:/data"], deploy: {replicas: 2}}
+  everywhere: {image: a, volumes: ["each:/data"], deploy: {mode: global}}
+volumes: {pinned: {}, roaming: {}, each: {}, slots: {name: "slot-{{.Task.Slot}}"}}
+"""
+
+
+def test_a_phone_gets_a_key_in_advance_only_if_the_volume_can_come_to_it_by_itself():
+    assert [plain(one.inputs["expected"]) for one in deployed(lab, KINDS).of("Copies")] == [
+        ["app_each@one", "slot-1", "slot-2"],
+        ["app_each@two", "app_roaming", "slot-1", "slot-2"],
+    ]
+
+
+@pytest.mark.parametrize("written", [{}, {"backupPassword": "a-written-password"}], ids=str)
+def test_the_phones_keep_only_a_generated_password_and_are_lent_a_written_one(written):
+    made = deployed(lab, **written)
+    assert {plain(one.inputs["is_generated"]) for one in made.of("Copies")} == {not written}
+    assert plain(made.of("Volumes")[0].inputs.get("passwords", [])) == [*written.values()]

@@ -343,7 +343,9 @@ def test_failover_to_an_old_snapshot_first_names_a_newer_scheduled_backup(monkey
     monkeypatch.setattr(switchover.inventory, "newest_scheduled", Mock(return_value=newer))
     for name in ("_check_target", "_take_over", "confirm"):
         monkeypatch.setattr(switchover, name, Mock())
-    lab = DeployedLab(stack=Mock(), configured=Mock(), hosts={}, swarm_id="")
+    lab = DeployedLab(
+        stack=Mock(), configured=Mock(backup=Mock(password=None)), hosts={}, swarm_id=""
+    )
     switchover.fail_over(lab, "s", print, yes=True)
     assert (
         f"which stays: {switchover.advice.describe(newer)}" in switchover.confirm.call_args.args[0]

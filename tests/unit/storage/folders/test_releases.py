@@ -231,6 +231,7 @@ def test_a_mirror_whose_phone_is_off_does_not_count_as_empty(app):
             ["2026-12-01T08:00:00Z b 0:0 755 id nas 9 9 0 - 0 - 0 - - - - 0"],
             "x-cloudlet-role: mirror",
         ),
+        ([PhoneError("b: a lacks the key of this volume")], "x-cloudlet-role: mirror"),
         ([PhoneError("nas is off")] * 2, "nas is off"),
         ([PhoneError("a phone is off"), ""], ""),
         ([""], ""),

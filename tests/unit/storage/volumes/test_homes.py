@@ -68,7 +68,7 @@ class Phones:
         own = self.volumes[host.name]
         own[volume] = replace(own.get(volume, held()), generation=generation)
 
-    def run(self, host, script, task, *arguments, seconds=0):
+    def run(self, host, script, task, *arguments, **_):
         if task == "bring":
             self.restored.append(host.name)
         if task == "report" and self.copy_by and host.name == "a":
