@@ -94,8 +94,10 @@ def before_up(stack: PulumiStack) -> None:
 def before_down(stack: PulumiStack) -> DeployedLab | None:
     """Keeps all passwords in the lab's file. Returns the lab for :func:`after_down`, if Pulumi will
     leave a password beside the backups although the file has it."""
-    is_generated = bool(DeployedGeneratedPassword.all(stack.resources()))
-    if is_generated:
+    saved = stack.resources()
+    is_generated = bool(DeployedGeneratedPassword.all(saved))
+    # git may have taken a written password out of the file, and no phone has that one.
+    if is_generated or DeployedCopies.all(saved):
         write_missing(stack)
     keep_deployed(stack)
     if is_generated and _is_set(stack, SETTING):

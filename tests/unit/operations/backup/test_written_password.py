@@ -91,3 +91,10 @@ def test_down_leaves_a_password_that_the_file_has_not_got(tmp_path):
     laptop = Laptop.at(tmp_path, phones=ONE)
     laptop.state.update(GENERATED)
     assert backup_passwords.before_down(laptop) is None
+
+
+def test_down_keeps_a_password_that_git_has_taken_out_of_the_file(tmp_path):
+    laptop = Laptop.at(tmp_path, phones=TWO)
+    laptop.state["Copies"] = {"password": "only-in-the-state"}
+    backup_passwords.before_down(laptop)
+    assert laptop.written.get("backupPassword") == encrypted("only-in-the-state")
