@@ -173,7 +173,8 @@ def _apply(olds: _Props, news: _Props) -> _Props:
     present = news["password"].rstrip("\n")
     knowing = [name for name, known in answers.items() if present in known.passwords]
     # A phone that is off during an upgrade could not open its backups after they have got keys.
-    if previous or (is_private and (len(ready) == len(hosts) or not knowing)):
+    must_wait = is_private and knowing and len(ready) < len(hosts) and _only_lacks_keys(olds, news)
+    if (previous or is_private) and not must_wait:
         ready = _give_earlier(ready, present, previous)
         names.update(_recorded_repositories(targeting.state()), news.get("outside", ()))
         outputs = _renew(olds, outputs, ready, names)
@@ -191,6 +192,11 @@ def _apply(olds: _Props, news: _Props) -> _Props:
     if missed:
         outputs[UNSETTLED] = True
     return outputs
+
+
+def _only_lacks_keys(olds: _Props, news: _Props) -> bool:
+    """Returns whether the password stays, and no `up` has given the repositories their keys."""
+    return olds["password"] == news["password"] and not (olds.get("has_keys") and "renewed" in olds)
 
 
 def _give_earlier(

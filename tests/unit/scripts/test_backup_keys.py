@@ -268,8 +268,10 @@ def test_the_backups_of_an_older_release_open_before_and_after_the_upgrade(lab):
     assert len(lab.phones[ONE].backups(PHOTOS).copies) == 2
 
 
-def test_a_phone_that_is_off_during_the_upgrade_goes_on_with_its_backups(lab, capsys):
+@pytest.mark.parametrize("has_earlier", [False, True])
+def test_a_phone_that_is_off_during_the_upgrade_goes_on_with_its_backups(lab, capsys, has_earlier):
     lab.as_older_release()
+    lab.state["passwords"]["previous_passwords"] = [SECOND] * has_earlier
     assert not lab.back_up(ONE)
     lab.switch_off(ONE)
     lab.up()
