@@ -38,6 +38,11 @@ class Renewal:
     left: Sequence[Leftover]
     foreign: Sequence[Leftover] = ()
 
+    @property
+    def unopened(self) -> list[Leftover]:
+        """The foreign repositories that no known password opens."""
+        return [one for one in self.foreign if one["reason"] != _NO_SUCH_VOLUME]
+
 
 def of(props: Mapping[str, Any]) -> list[str]:
     """Returns all passwords in a resource's properties, as a phone's shell would read them."""

@@ -247,10 +247,14 @@ def _renew(olds: _Props, news: _Props, ready: Mapping[str, Host], names: Iterabl
     due = [place for place in news["places"] if place not in done]
     settings = backup_keys.lent([news["password"]]) | {"VOLUME_NAMES": " ".join(sorted(names))}
     results = map_all(partial(_renew_place, ready, settings), due)
-    # If the password has never changed, no backup can have an earlier one.
-    told = results if news["previous_passwords"] else []
-    left = [leftover for result in told for leftover in result.left]
-    foreign = [leftover for result in told for leftover in result.foreign]
+    # Without an earlier password, only a backup that nothing opens is worth a warning.
+    has_earlier = bool(news["previous_passwords"])
+    left = [leftover for result in results for leftover in result.left if has_earlier]
+    foreign = [
+        leftover
+        for result in results
+        for leftover in (result.foreign if has_earlier else result.unopened)
+    ]
     for line in (*map(old_passwords.left_text, left), *map(old_passwords.foreign_text, foreign)):
         echo_once(f"warning: {line}")
     done_names = {place.partition(" ")[0] for place in done}
@@ -277,7 +281,7 @@ def _is_still_done(place: str, olds: _Props, news: _Props) -> bool:
 def _renew_place(
     ready: Mapping[str, Host], settings: Mapping[str, str], place: str
 ) -> old_passwords.Renewal:
-    name, _, url = place.partition(" ")
+    name = place.partition(" ")[0]
     is_outside = are_external([place])
     # A phone does the work for the repositories that it stores, which spreads the load.
     host = next(iter(ready.values()), None) if is_outside else ready.get(name)
@@ -285,6 +289,17 @@ def _renew_place(
         reason = "no phone answers" if is_outside else "it does not answer"
         return old_passwords.failed_renewal(name, reason)
     settings = {**settings, "IS_OUTSIDE": "yes" if is_outside else ""}
+    result = _renew_on(host, settings, place)
+    # If the earlier password is lost, only a volume's own phone still has its key.
+    for other in ready.values():
+        if result.unopened and other != host:
+            again = _renew_on(other, settings, place)
+            result = result if again.left else again
+    return result
+
+
+def _renew_on(host: Host, settings: Mapping[str, str], place: str) -> old_passwords.Renewal:
+    name, _, url = place.partition(" ")
     try:
         return old_passwords.parse_renewal(name, _run(host, "renew", url, **settings))
     except UnreachableError:

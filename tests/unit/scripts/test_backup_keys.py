@@ -257,6 +257,22 @@ def test_a_phone_carries_its_backups_over_if_the_old_password_is_lost(saved):
     assert len(saved.phones[TWO].backups(PHOTOS, [SECOND]).copies) == 2
 
 
+def test_a_new_password_opens_the_backups_after_one_up_even_if_the_old_one_is_lost(saved, capsys):
+    saved.state.clear()
+    saved.password = SECOND
+    saved.up()
+    assert "no known password" not in capsys.readouterr().out
+    assert (saved.restored(TWO), saved.knowing(), saved.up()) == (FILES, [ONE], [])
+
+
+def test_up_names_the_backups_that_a_lost_password_and_a_lost_phone_leave_closed(saved, capsys):
+    saved.state.clear()
+    saved.add(ONE)
+    saved.password = SECOND
+    saved.up()
+    assert f"no known password opens the backups of {PHOTOS} on {TWO}" in capsys.readouterr().out
+
+
 def test_the_backups_of_an_older_release_open_before_and_after_the_upgrade(lab):
     lab.as_older_release()
     assert not lab.back_up(ONE)
