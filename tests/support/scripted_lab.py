@@ -303,7 +303,9 @@ class ScriptedLab(ImitatedLab):
             vars(phone).update(self.phones[name])
         lab.configured.all_stacks = lab.configured.stacks
         if self.has_backups:
-            lab.configured.backup = SimpleNamespace(addresses=["nas"], every=3600, is_default=False)
+            lab.configured.backup = SimpleNamespace(
+                addresses=["nas"], every=3600, is_default=False, password=None
+            )
             lab.configured.declines_backup = False
         vars(lab.stack).update(name=self.name, replace_state=self._import_state, start_log=_nothing)
         return lab

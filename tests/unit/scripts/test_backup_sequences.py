@@ -85,7 +85,7 @@ class TestDataThatIsBehind:
         assert rows(phone, re.search(r"AT=(\S+)`", problem.message)[1]) == rows(phone) == 500
         assert all_rows(phone) == [104, 103, 101, 500, 100]
         newest = inventory.newest_scheduled({phone.name: phone.host}, phone.name, DATA)
-        recovery._stage(phone.host, newest, "app")
+        recovery._stage(phone.host, newest, "app", ())
         assert (phone.data(DATA).parent / "cloudlet.new/rows").read_text() == "500"
 
     def test_is_found_in_a_stopped_stack_and_not_forgotten_while_the_nas_is_off(self, new_phone):
@@ -396,7 +396,7 @@ class TestAWrongClock:
         back_up(phone, 300).round()
         assert (rows(phone), rows(phone, ahead), all_rows(phone)) == (300, 20, [300, 20, 1])
         newest = inventory.newest_scheduled({phone.name: phone.host}, phone.name, DATA)
-        recovery._stage(phone.host, newest, "app")
+        recovery._stage(phone.host, newest, "app", ())
         assert (phone.data(DATA).parent / "cloudlet.new/rows").read_text() == "300"
 
     def test_that_was_ahead_hides_no_backup_of_recovered_data(self, new_phone, error, monkeypatch):
@@ -410,7 +410,7 @@ class TestAWrongClock:
         write(phone, 300)
         monkeypatch.setattr(on_phones, "next_generation", lambda _: phone.now)
         newest = inventory.newest_scheduled({phone.name: phone.host}, phone.name, DATA)
-        recovery._stage(phone.host, newest, "app")
+        recovery._stage(phone.host, newest, "app", ())
         shutil.rmtree(phone.data(DATA).with_name("cloudlet.new"))
         assert (rows(back_up(phone, 301)), kinds(phone)) == (301, [])
         restored = phone.backups(DATA).copies[1]

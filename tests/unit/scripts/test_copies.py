@@ -357,7 +357,8 @@ def test_a_phone_whose_last_volume_has_left_lists_none_for_monitoring(phone: Fak
 def test_a_servers_host_key_stays_while_the_destinations_and_phones_do(phone: FakePhone) -> None:
     def install(**settings: str) -> str:
         names = "SETTINGS PLACES DECLARED COMMANDS ENVIRONMENT PASSWORD KEY KNOWN_HOSTS PEERS"
-        settings["OLD_PASSWORDS"] = ""
+        names += " PHONE SEED"
+        settings |= dict.fromkeys(("OLD_PASSWORDS", "OLD_SEEDS", "EXPECTED", "IS_GENERATED"), "")
         given = dict.fromkeys([*names.split(), "COPIES_SCRIPT", "VOLUME_SCRIPT"], "a") | settings
         skipped = ("install_restic", "install_ssh", "let_copies_in", "put_service", "start_service")
         commands = "".join(f"{it}() {{ :; }}\n" for it in skipped) + "install"
