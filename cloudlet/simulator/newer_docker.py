@@ -22,7 +22,11 @@ _LINKER = (
     f"-s -w -X github.com/moby/moby/v2/dockerversion.Version={_VERSION} "
     f"-X github.com/docker/cli/cli/version.Version={_VERSION}"
 )
-_FLAGS = (f"-tags={_TAGS}", "-trimpath", "-gcflags=all=-l", f"-ldflags={_LINKER}")
+_FLAGS = (
+    *(f"-tags={_TAGS}", "-trimpath", f"-ldflags={_LINKER}", "-gcflags=all=-l"),
+    # The client has no go.mod, so Go would take it for code of Go 1.16.
+    "-gcflags=github.com/docker/cli/cmd/docker=-l -lang=go1.26",
+)
 
 
 def ensure(docker: DockerCli, log: Log) -> Path:

@@ -2,7 +2,9 @@
 
 import json
 import time
+from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import yaml
 
@@ -11,6 +13,8 @@ from tests.support.lab.power import FAULTS
 
 _SERVE = "echo here >/tmp/index.html; httpd -p 80 -h /tmp; trap exit TERM; sleep 9999999 & wait"
 _IDLE = "trap exit TERM; sleep 9999999 & wait"
+# A phone finds and repairs a fault within this time.
+SECONDS = 180
 # One service on each phone.
 NAMES = {f"on{phone[-1]}": phone for phone in PHONES}
 
@@ -34,9 +38,15 @@ def configure(lab: Lab, **settings: object) -> None:
     lab.configure(stacks={"web": {"file": str(file)}}, **settings)
 
 
-def deploy(lab: Lab, **settings: object) -> Lab:
-    configure(lab, **settings)
+def deploy_on(kinds: Mapping[str, str], folder: Path) -> Lab:
+    """Deploys the stack on blank phones of these kinds, and waits until their probes work."""
+    lab = Lab(folder)
+    lab.kinds = kinds
+    configure(lab)
+    lab.lab_up("--blank")
     lab.up().ok()
+    wait_for(lambda: not lacking_probes(lab), SECONDS, pause=3)
+    assert lacking_probes(lab) == {}
     return lab
 
 
@@ -59,6 +69,24 @@ def unreached(lab: Lab) -> dict[str, list[str]]:
 def daemons(lab: Lab) -> dict[str, str]:
     """The process of each phone's Docker."""
     return {phone: lab.on(phone, "pidof dockerd || true") for phone in lab.phones}
+
+
+def restarted(lab: Lab, before: Mapping[str, str]) -> list[str]:
+    return [phone for phone, process in daemons(lab).items() if process != before[phone]]
+
+
+def heals(lab: Lab, since: float, seconds: float = SECONDS) -> None:
+    while missed := unreached(lab):
+        assert time.monotonic() - since < seconds, missed
+        time.sleep(2)
+    print(f"all services answer after {time.monotonic() - since:.0f} s")
+
+
+def await_calm(lab: Lab) -> None:
+    """Waits until all services answer, and no phone has the lock for a restart."""
+    has_lock = "ip address show dev lo | grep -o 198.51.100.1 || true"
+    assert wait_for(lambda: not unreached(lab), SECONDS)
+    assert wait_for(lambda: not any(lab.on(it, has_lock) for it in PHONES), SECONDS)
 
 
 def repairs(lab: Lab) -> list[tuple[int, str, str]]:

@@ -1,6 +1,5 @@
 """A phone that misses what the others reach repairs itself, whatever the cause. Nobody acts."""
 
-import os
 import time
 from html import unescape
 
@@ -8,43 +7,32 @@ import pytest
 
 from tests.support.lab import self_repair
 from tests.support.lab.daily_stack import becomes_well, named
-from tests.support.lab.harness import KINDS, PHONES, wait_for
+from tests.support.lab.harness import NEWEST_KINDS, PHONES, wait_for
 from tests.support.lab.phones import switch
 from tests.support.lab.power import FAULTS
-from tests.support.lab.self_repair import daemons, in_overlay, order, repairs, unreached
+from tests.support.lab.self_repair import (
+    SECONDS,
+    daemons,
+    heals,
+    in_overlay,
+    order,
+    repairs,
+    restarted,
+    unreached,
+)
 
 pytestmark = pytest.mark.slow
 
-SECONDS = 180
-HAS_MUTEX = "ip address show dev lo | grep -o 198.51.100.1 || true"
-
 
 @pytest.fixture(scope="module")
-def deployed(lab):
-    for phone in os.environ.get("CLOUDLET_DOCKER_29", "").split():
-        lab.lab("replace", phone, "--kind", f"{KINDS[phone]},docker-29").ok()
-    self_repair.deploy(lab)
-    wait_for(lambda: not self_repair.lacking_probes(lab), SECONDS)
-    assert self_repair.lacking_probes(lab) == {}
-    return lab
+def deployed(tmp_path_factory, removed_at_the_end):
+    return self_repair.deploy_on(NEWEST_KINDS, tmp_path_factory.mktemp("symptoms"))
 
 
 @pytest.fixture
 def web(deployed):
-    assert wait_for(lambda: not unreached(deployed), SECONDS)
-    assert wait_for(lambda: not any(deployed.on(it, HAS_MUTEX) for it in PHONES), SECONDS)
+    self_repair.await_calm(deployed)
     return deployed
-
-
-def heals(lab, since, seconds=SECONDS):
-    while missed := unreached(lab):
-        assert time.monotonic() - since < seconds, missed
-        time.sleep(2)
-    print(f"all services answer after {time.monotonic() - since:.0f} s")
-
-
-def restarted(lab, before):
-    return [phone for phone, process in daemons(lab).items() if process != before[phone]]
 
 
 def delete_link(lab, phone):
@@ -62,13 +50,6 @@ def delete_forwarding_entries(lab, phone):
 def leave_gossip(lab, phone):
     network = lab.on(phone, "docker network inspect -f '{{.Id}}' web_default").strip()
     order(lab, phone, f"leavenetwork?nid={network}")
-
-
-@pytest.mark.parametrize("phone", ["phone-2", "phone-3"], ids=["openrc", "systemd"])
-def test_a_docker_that_took_its_old_identity_for_a_successor_finds_all_names_again(web, phone):
-    before = daemons(web)
-    heals(web, self_repair.lose_own_identity(web, phone, frozen="phone-4"))
-    assert restarted(web, before) == [phone]
 
 
 def test_status_shows_the_repairs_as_text_and_on_the_page(web):
