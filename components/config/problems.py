@@ -99,7 +99,7 @@ def describe(error: ValidationError, model: type[BaseModel]) -> list[ConfigProbl
                 problems.append(ConfigProblem(path=path, text=_NO_SEPARATOR))
             continue
         text = _text(detail["type"], path, detail.get("ctx", {}), detail["input"], model)
-        if detail["type"].endswith("_than_equal") or isinstance(detail["input"], float):
+        if detail["type"].endswith("_than_equal") or isinstance(detail["input"], float | bool):
             text += _meaning(_field(path, model))
         is_unknown = detail["type"] == "extra_forbidden"
         meant = is_unknown and not _is_variable(path, detail["input"]) and _suggest_key(path, model)
@@ -170,6 +170,12 @@ def _no_map(key: str, value: object, wanted: type[BaseModel]) -> str:
         return f"must be a map, not {kind(value)}; {indent}; otherwise write {example}"
     if example := _example(value, wanted):
         return f"must be a map, not {kind(value)}; write {example}"
+    if key == "battery":
+        # Without the key, the limit stays on.
+        return (
+            "must be a map; write {ceiling: 80} to stop charging at 80 %, or {ceiling: 100} for "
+            "no limit"
+        )
     if isinstance(value, bool):
         remedy = "write {} for the defaults" if value else "remove this key"
         return f"must be a map, not {kind(value)}; {remedy}"

@@ -56,6 +56,22 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
         {"swarm": "false"},
         "swarm: must be a map, not true or false; remove this key",
     ),
+    "the charge limit switched off": (
+        {"battery": "false"},
+        "battery: must be a map; write {ceiling: 80} to stop charging at 80 %, or {ceiling: 100} "
+        "for no limit",
+    ),
+    "the charge limit without its key": (
+        {"battery": "90"},
+        "battery: must be a map; write {ceiling: 80} to stop charging at 80 %, or {ceiling: 100} "
+        "for no limit",
+    ),
+    "a switch for the charge limit": (
+        {"battery": {"ceiling": False}},
+        "battery.ceiling: must be a whole number, not true or false. It is the percentage at which "
+        "phones stop charging, if they have a switch that passes its test; 100 switches this off. "
+        "The default is 80",
+    ),
     "a registry switched on": (
         {"registry": "true"},
         "registry: must be a map, not true or false; write {phone: …}",
