@@ -150,11 +150,26 @@ def _text(
         return f"{value} is too large; write {context['le']} or less"
     if fault == "model_type":
         return _no_map(last, value, _owner((*path, ""), model))
+    return _type_advice(fault, path, value, model)
+
+
+def _type_advice(fault: str, path: Path, value: object, model: type[BaseModel]) -> str:
+    """Returns the error for a value of the wrong type, with what the user has probably meant."""
     if fault.startswith("int") and isinstance(value, str) and (unit := _UNIT.fullmatch(value)):
         return f"must be a whole number without a unit; write {unit[1]}"
+    if fault == "bool_type" and path[::2] == ("names", "login") and _may_be_account(value):
+        return (
+            f"{_wrong_type(fault, value)}; write true. The user is admin, and for a password of "
+            f"your own, run {set_secret(f'namePasswords.{path[1]}')}"
+        )
     if fault == "string_type" and isinstance(value, int | float):
         return _as_text(value, _field(path, model)) or _wrong_type(fault, value)
     return _wrong_type(fault, value)
+
+
+def _may_be_account(value: object) -> bool:
+    """Returns whether a switch's wrong value may be a user or a password."""
+    return isinstance(value, str | dict) and str(value).lower() not in _SWITCHES
 
 
 def _meaning(field: FieldInfo | None) -> str:
@@ -200,6 +215,14 @@ def _unknown_key_advice(path: Path, value: object, model: type[BaseModel]) -> st
         return "in YAML, a space must follow the colon after a key"
     if len(path) == 1 and (advice := _advice_for_unindented_entry(value)):
         return advice
+    if path in (("alerts",), ("alertsTo",), ("monitoring",)):
+        return (
+            "for alerts, add the stack monitoring: {file: stacks/monitoring.yml}, and run "
+            f"{set_secret('ALERTS_TO')}"
+        )
+    # The similar key logins is a map of registries.
+    if path == ("login",) and isinstance(value, bool):
+        return f"did you mean {_as_yaml(('names', _ANY, 'login'))}?"
     if _is_variable(path, value):
         return (
             "for a secret of an application, remove it from the lab's file, and run "

@@ -72,6 +72,27 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
         "phones stop charging, if they have a switch that passes its test; 100 switches this off. "
         "The default is 80",
     ),
+    **{
+        f"the destination of alerts as {key}": (
+            {key: "ntfy"},
+            f"{key}: unknown key; for alerts, add the stack monitoring: {{file: "
+            "stacks/monitoring.yml}, and run make secret SET=ALERTS_TO STACK=<lab>",
+        )
+        for key in ("alerts", "alertsTo", "monitoring")
+    },
+    "a login for the whole lab": (
+        {"login": "true"},
+        "login: unknown key; did you mean cloudlet:names: {NAME: {login: …}}?",
+    ),
+    "a registry's login without the s": (
+        {"login": {"ghcr.io": LOGIN}},
+        "login: unknown key; did you mean logins?",
+    ),
+    "a password as a hostname's login": (
+        {"names": {"wiki": {"service": "web_web:80", "login": "admin:hunter2"}}},
+        "names.wiki.login: must be true or false, not text; write true. The user is admin, and for "
+        "a password of your own, run make secret SET=namePasswords.wiki STACK=<lab>",
+    ),
     "a registry switched on": (
         {"registry": "true"},
         "registry: must be a map, not true or false; write {phone: …}",
