@@ -14,7 +14,7 @@ from components.compose.identifiers import (
 )
 from components.compose.model import Mount, Port, Service
 from components.compose.node import YamlNode, one_of
-from components.compose.spelling import nearest
+from components.compose.spelling import TYPING_MISTAKE, nearest
 
 # The prefix of all labels that cloudlet reads or sets.
 _PREFIX = "cloudlet."
@@ -26,6 +26,8 @@ _SWITCHES = (
     RESTART_UNHEALTHY_LABEL,
 )
 _FORMS = (f"{PAGE_LABEL}PORT", f"{BACKUP_LABEL}VOLUME", ACCEPT_LABEL, *_SWITCHES)
+# Settings of a hostname, which other proxies read from labels.
+_OF_HOSTNAME = ("login", "keepPort", "public", "sticky")
 # drain_phones.sh accepts the same spellings of true.
 _SPELLINGS = {
     **dict.fromkeys(("true", "yes", "on", "1"), True),
@@ -71,6 +73,10 @@ def check_names(on_service: YamlNode, mounts: Iterable[Mount], stack: str) -> No
             near = nearest(about, (label.removeprefix(BACKUP_LABEL) for label in known))
             hint = f"did you mean {BACKUP_LABEL}{near}?" if near else "write one of its volumes"
             node.warn(f"the service has no volume {about}; {hint}")
+            continue
+        if setting := nearest(name.removeprefix(_PREFIX), _OF_HOSTNAME, alike=TYPING_MISTAKE):
+            hint = f"write {setting} at the hostname, under cloudlet:names"
+            node.warn(f"cloudlet reads no such label; {hint}")
             continue
         near = nearest(
             name.removeprefix(_PREFIX), (label.removeprefix(_PREFIX) for label in possible)

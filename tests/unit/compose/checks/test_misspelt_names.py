@@ -58,6 +58,8 @@ def test_names_that_differ_in_a_number_are_no_mistake() -> None:
         ("cloudlet.one-tsk: 'true'", "did you mean cloudlet.one-task?"),
         ("cloudlet.pages.80: Shop", "did you mean cloudlet.page.80?"),
         ("cloudlet.bakup.database: dump", "did you mean cloudlet.backup.database?"),
+        ("cloudlet.login: 'true'", "write login at the hostname, under cloudlet:names"),
+        ("cloudlet.keep-port: '22'", "write keepPort at the hostname, under cloudlet:names"),
         ("cloudlet.page: Shop", "did you mean cloudlet.page.PORT?"),
         (
             "cloudlet.colour: red",
