@@ -74,13 +74,19 @@ def problems(names: Names, stacks: Mapping[str, StackSpec]) -> Iterator[str]:
         if not main.kept_ports or not services.keys() >= {*targets}:
             continue
         published = {
-            proxy.number_of(port)
+            proxy.number_of(port): port.target
             for target in targets
             for service in services[target][0].services.values()
             for port in service.host_ports or service.ports
             if not proxy.is_taken(port)
         }
-        if missing := sorted(main.kept_ports - published):
+        missing = sorted(main.kept_ports - published.keys())
+        if meant := [str(number) for number, inner in published.items() if inner in missing[:1]]:
+            yield (
+                f"names.{name}.keepPort: {missing[0]} is a container's port; write "
+                f"{' or '.join(meant)}, under which it is published"
+            )
+        elif missing:
             yield (
                 f"names.{name}.keepPort: {services[main.service][0].name} has no published port "
                 f"{missing[0]} to keep; write the number before the colon in a service's ports. "

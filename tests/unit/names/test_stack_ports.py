@@ -70,6 +70,11 @@ def test_a_service_whose_ports_are_all_kept_does_not_restart(tmp_path):
     assert digests(keepPort=sorted(EVERY - {8081})) == digests(login=False)
 
 
+def test_a_containers_port_in_the_list_gets_its_published_number(tmp_path):
+    with pytest.raises(pulumi.RunError, match="3000 is a container's port; write 3001, under"):
+        wiki(tmp_path, keepPort=[3000])
+
+
 def test_a_path_closes_the_ports_of_the_stack_that_it_leads_into(tmp_path):
     more = '  api: {image: api, ports: ["3001:3000"]}'
     names = {"notes": {"service": "notes_web", "paths": {"/a": "wiki_web:80"}, "login": True}}
@@ -107,7 +112,8 @@ def test_a_page_that_expects_a_proxys_protection_is_refused_only_while_it_is_ope
         ([0], "is not a port"),
         ([65536], "is not a port"),
         (["9-8"], "is not a port"),
-        ([22], "wiki has no published port 22 to keep"),
+        ([22], "22 is a container's port; write 2222,"),
+        ([23], "wiki has no published port 23 to keep"),
         ([443], "wiki has no published port 443 to keep"),
         ([8080], "wiki has no published port 8080 to keep"),
     ],
