@@ -29,7 +29,9 @@ def destination(kind: str) -> str:
         return f"{_NTFY_SERVER}cloudlet-{secrets.token_hex(10)}?template=alertmanager"
     ask = partial(prompts.secret, VARIABLE, f"the destination of alerts ({_FORMS})")
     # The variable would give the same answer again.
-    return _checked(ask()) if os.environ.get(VARIABLE) else prompts.ask_until_valid(ask, _checked)
+    if os.environ.get(VARIABLE):
+        return _checked(ask(), VARIABLE)
+    return prompts.ask_until_valid(ask, _checked)
 
 
 def next_steps(kind: str, address: str, lab: str) -> str:
@@ -46,7 +48,7 @@ def next_steps(kind: str, address: str, lab: str) -> str:
     )
 
 
-def _checked(address: str) -> str:
+def _checked(address: str, source: str = "that") -> str:
     if not _DESTINATION.fullmatch(address.strip()):
-        raise OperationError(f"that is no destination for alerts; write one like {_FORMS}")
+        raise OperationError(f"{source} is no destination for alerts; write one like {_FORMS}")
     return address.strip()

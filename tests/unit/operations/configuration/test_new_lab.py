@@ -226,6 +226,12 @@ def test_a_wrong_destination_is_refused_without_being_printed(stack, monkeypatch
     assert not stack.file.exists()
 
 
+def test_a_wrong_destination_in_the_variable_names_it(stack, monkeypatch):
+    monkeypatch.setenv(alerts_offer.VARIABLE, "example.org/lab")
+    with pytest.raises(OperationError, match=r"^CLOUDLET_ALERTS_TO is no destination .*https://"):
+        make(stack, {"alerts": "other"})
+
+
 def test_a_script_that_answers_all_other_questions_is_not_asked_for_alerts(stack, monkeypatch):
     asked = press_enter(monkeypatch)
     given = {field: example for field, (_, example) in new_lab.QUESTIONS.items()}
