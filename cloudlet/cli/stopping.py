@@ -29,6 +29,9 @@ def set_and_deploy(stack: str, app: str, *, stopped: bool, yes: bool, verbose: b
 
 def _stop_directly(stack: PulumiStack, app: str) -> bool:
     lab = labs.open_lab(stack)
+    if not lab.swarm_id:
+        # The deployment has said that the lab is not up.
+        return False
     host_cache.remember_all(lab.hosts)
     # An edit of the phones' roles may be among those that wait.
     hosts = {host.name: host for host in (*lab.managers, *lab.hosts.values())}

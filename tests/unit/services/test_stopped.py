@@ -158,3 +158,12 @@ def test_only_a_stop_goes_on_after_a_refusal_and_not_after_ctrl_c(
     monkeypatch.setattr(stopping.lifecycle, "deploy", lambda *_, **__: deployed)
     assert stopping.set_and_deploy("a", "x", stopped=stopped, yes=False, verbose=False) == status
     assert directly.called == (status == 0)
+
+
+def test_a_lab_that_is_not_up_gets_no_second_refusal(monkeypatch):
+    lab = Mock(swarm_id="", hosts={}, managers=())
+    for name in ("prepare", "set_stopped"):
+        monkeypatch.setattr(stopping, name, Mock())
+    monkeypatch.setattr(stopping.labs, "open_lab", lambda _: lab)
+    monkeypatch.setattr(stopping.lifecycle, "deploy", lambda *_, **__: 1)
+    assert stopping.set_and_deploy("a", "x", stopped=True, yes=False, verbose=False) == 1
