@@ -49,7 +49,16 @@ class Clone:
     @classmethod
     def around(cls, folder: Path) -> Self:
         """Raises OperationError if ``folder`` is in no clone, or its branch follows none."""
-        remotes = _git(folder, "remote", summary="git finds no usable repository in the folder")
+        try:
+            remotes = _git(folder, "remote", summary="git finds no usable repository in the folder")
+        except CloneError as error:
+            if any((place / ".git").exists() for place in (folder, *folder.parents)):
+                raise
+            raise CloneError(
+                f"{error}. Push the lab's folder to a repository, and follow from a `git clone` "
+                "of it",
+                summary=error.summary,
+            ) from None
         # A branch without a commit has no name yet.
         head = _git(folder, "rev-parse", "--revs-only", "--symbolic-full-name", "HEAD") or "HEAD"
         fields = "--format=%(upstream:remotename) %(upstream:remoteref)"

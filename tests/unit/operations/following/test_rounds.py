@@ -482,6 +482,7 @@ def test_new_requirements_are_installed_before_the_deployment(site):
         ("git remote remove origin", "git remote add", "has no remote"),
         ("mv .git ../git; git init -q", "git remote add", "has no remote"),
         ("mv .git ../git", "not a git repository", "no usable repository"),
+        ("mv .git ../git", "follow from a `git clone`", "no usable repository"),
         ("echo >>Pulumi.yaml", "edits in Pulumi.yaml", "has uncommitted edits"),
     ],
 )
