@@ -169,7 +169,9 @@ def _type_advice(fault: str, path: Path, value: object, model: type[BaseModel]) 
 
 def _may_be_account(value: object) -> bool:
     """Returns whether a switch's wrong value may be a user or a password."""
-    return isinstance(value, str | dict) and str(value).lower() not in _SWITCHES
+    if isinstance(value, str):
+        return value.lower() not in _SWITCHES
+    return isinstance(value, dict)
 
 
 def _meaning(field: FieldInfo | None) -> str:
