@@ -9,7 +9,7 @@ from enum import StrEnum
 from functools import cached_property
 from typing import Self
 
-from pydantic import SecretStr
+lazy from pydantic import SecretStr
 
 from components.base.errors import CloudletError
 from components.placement.constraints import Node
@@ -26,6 +26,9 @@ from components.storage.failover.program.record import Record
 MOVING = "moving"
 # Separates the volume's name from the timestamp in the name of a set-aside copy.
 MOVED = ".moved-"
+
+# As an alias, so that no dataclass loads pydantic for its annotation.
+type Passwords = Sequence[SecretStr]
 
 
 class HomeError(CloudletError):
@@ -143,7 +146,7 @@ class VolumeScan:
     archived: Sequence[Copy] = ()
     unreadable: Mapping[str, str] = frozendict()
     folders: Mapping[str, Mapping[str, bool]] = frozendict()
-    passwords: Sequence[SecretStr] = ()
+    passwords: Passwords = ()
 
     def why_silent(self, *phones: str) -> str:
         """Explains why the phones were not scanned. Names those that do not answer together."""
