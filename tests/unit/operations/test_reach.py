@@ -16,6 +16,7 @@ from cloudlet.operations import labs, recorded
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from components.remote import logins
 from components.remote.ssh import UnreachableError
+from components.state import saved_state
 
 HOST_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + 43 * "A"
 FILE = f"""
@@ -26,6 +27,7 @@ config:
   cloudlet:ssh: {{user: cloudlet, privateKeyFile: ~/.ssh/lab}}
   cloudlet:wifi: {{ssid: school}}
   cloudlet:wifiPassword: {{secure: "v1:a:b"}}
+  cloudlet:backupPassword: {{secure: "v1:a:b"}}
   cloudlet:secrets: {{PORTAINER_ADMIN_PASSWORD: {{secure: "v1:a:b"}}}}
 """
 RESOURCES = [
@@ -73,7 +75,7 @@ def test_the_end_of_up_asks_a_remote_backend_for_the_state_once(stack, monkeypat
     monkeypatch.setattr(lifecycle, "pulumi", lambda *_, **__: 0)
     monkeypatch.setattr(logins, "connect", Mock(side_effect=UnreachableError("off")))
     export = Mock(return_value={"deployment": {"resources": RESOURCES[3:]}})
-    monkeypatch.setattr(PulumiStack, "read_state", export)
+    monkeypatch.setattr(saved_state, "read", export)
     assert lifecycle.up("school") == 0
     export.assert_called_once()
 
