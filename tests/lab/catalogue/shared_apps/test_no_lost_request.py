@@ -196,10 +196,10 @@ class TestOneReplicaBehindAHostname:
             lab.operations("update", site.shop.name, "--undo", "--keep-data", "--yes").ok()
             lab.operations("update", site.plain.name, "--undo", "--yes").ok()
         site.uploads.file.write_text(text)
+        site.assert_stored_once(site.shop, answers["shop"])
         for name, of_name in answers.items():
             assert [answer for answer in of_name if answer.status != 200] == []
             assert int(upload(name).version) == DEPLOYMENTS - 1
-        site.assert_stored_once(site.shop, answers["shop"])
         assert (site.containers(site.uploads), upload("uploads").status) == (others, 200)
 
     def test_a_build_that_crashes_loses_no_request(self, lab, site):
