@@ -96,9 +96,11 @@ def deploy(
     yes: bool = False,
     verbose: bool = False,
     unattended: bool = False,
+    if_declined: int = 1,
 ) -> int:
     """Runs `pulumi up`, without the steps around it in :func:`up`. Returns the exit code.
     ``options`` are those of the `update` that starts this run. With ``app``, all other edits wait.
+    If the user declines a confirmation, the result is ``if_declined``.
     """
     only = None
     # The proxy is made from the hostnames of all stacks, so it cannot be deployed alone.
@@ -117,7 +119,7 @@ def deploy(
     status = _deploy(watch, yes=yes)
     for note in only.notes if only and status == 0 else ():
         say(note)
-    return 1 if status is None else status
+    return if_declined if status is None else status
 
 
 def _deploy(watch: PulumiRun, *, yes: bool) -> int | None:

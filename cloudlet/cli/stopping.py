@@ -14,13 +14,18 @@ lazy from cloudlet.operations.updates.running_lab import exclusively
 lazy from components.remote import host_cache
 lazy from components.remote.swarm_api import any_manager
 
+# No run of Pulumi has this exit code.
+_DECLINED = -1
+
 
 def set_and_deploy(stack: str, app: str, *, stopped: bool, yes: bool, verbose: bool) -> int:
     """Writes the application's key ``stopped`` into the lab's file, and deploys only it."""
     prepared = prepare.stack(stack)
     set_stopped(prepared, app, current_layout().root, echo, stopped=stopped)
     prepare.deployment(prepared)
-    status = lifecycle.deploy(stack, app=app, yes=yes, verbose=verbose)
+    status = lifecycle.deploy(stack, app=app, yes=yes, verbose=verbose, if_declined=_DECLINED)
+    if status == _DECLINED:
+        return 1
     if stopped and 0 < status < SIGNALLED and _stop_directly(prepared, app):
         echo(f"{app} is stopped all the same. Its other edits wait for `{hint('up')}`")
         return 0

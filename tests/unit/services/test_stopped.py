@@ -160,6 +160,17 @@ def test_only_a_stop_goes_on_after_a_refusal_and_not_after_ctrl_c(
     assert directly.called == (status == 0)
 
 
+def test_a_stop_ends_when_the_user_declines_the_deployments_question(monkeypatch):
+    directly = Mock(return_value=True)
+    monkeypatch.setattr(stopping, "_stop_directly", directly)
+    for name in ("prepare", "set_stopped"):
+        monkeypatch.setattr(stopping, name, Mock())
+    monkeypatch.setattr(stopping.lifecycle.limited, "prepare", lambda *_: None)
+    monkeypatch.setattr(stopping.lifecycle, "_deploy", lambda *_, **__: None)
+    status = stopping.set_and_deploy("a", "x", stopped=True, yes=False, verbose=False)
+    assert (status, directly.called) == (1, False)
+
+
 def test_a_lab_that_is_not_up_gets_no_second_refusal(monkeypatch):
     lab = Mock(swarm_id="", hosts={}, managers=())
     for name in ("prepare", "set_stopped"):
