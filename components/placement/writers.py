@@ -21,6 +21,7 @@ from components.compose.secret_places import masked
 
 from . import shared_data
 from .connections import is_database
+from .constraints import named_phone
 from .pipeline import needs_guard, wants_one_writer
 
 # By the name of an official image: the programs of its server, the option that names its folder for
@@ -35,6 +36,7 @@ _SERVERS = {
 _FIRST_WITH_OWN_FOLDER = 18
 _POSTGRES_PARENT = "/var/lib/postgresql"
 _SQLITE_SETTING = re.compile(r"^sqlite|/.*\.(db|sqlite3?)($|\?)", re.IGNORECASE)
+_TASK_TEMPLATE = re.compile(r"\{\{\s*\.Task\.")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -101,19 +103,26 @@ def _of_replicas(spec: StackSpec) -> Iterator[SharedFolder]:
 def _on_network_storage(spec: StackSpec) -> Iterator[str]:
     """All phones share such a volume, so even tasks on different phones write the same files."""
     for key, service in spec.services.items():
-        is_everywhere = service.mode == "global" and not service.placement.constraints
-        has_several = service.started_replicas > 1 or (is_everywhere and service.started_replicas)
+        is_spread = service.mode == "global" and not named_phone(service.placement.constraints)
+        has_several = service.started_replicas > 1 or (is_spread and service.started_replicas)
         if not (has_several and is_on(service.labels, ONE_WRITER_LABEL, default=True)):
             continue
-        for mount, _ in _database_mounts(service):
+        for mount, path in _database_mounts(service):
             is_remote = storage.is_remote(mount.volume_driver, mount.volume_driver_options)
-            if is_remote and "{{" not in mount.source:
+            if is_remote and "{{" not in mount.source and not _is_per_task(service, path):
                 yield (
                     f"stacks.{spec.name}: services.{key}.deploy: several tasks would run the "
                     f"database in {mount.source}, which destroys it. Run one replica; or, if the "
                     f'service is made for this, write {ONE_WRITER_LABEL}: "false" under '
                     "deploy.labels"
                 )
+
+
+def _is_per_task(service: Service, path: PurePosixPath) -> bool:
+    """Whether each task has its own ``path``. Swarm fills in a template in a variable, but not in
+    a command."""
+    texts = str(path), service.environment.get("PGDATA", "")
+    return all(_TASK_TEMPLATE.search(text) for text in texts)
 
 
 def _of_twins(spec: StackSpec, stacks: Iterable[StackSpec]) -> Iterator[SharedFolder]:

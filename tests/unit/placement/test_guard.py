@@ -273,6 +273,9 @@ def test_an_upgrade_adds_the_guard_and_its_plan_names_the_restart():
         ("/var/lib/mysql", "replicas: 2", True),
         ("/var/lib/mysql", "replicas: 2, placement: {max_replicas_per_node: 1}", True),
         ("/var/lib/postgresql/data", "mode: global", True),
+        ("/data/db", "mode: global, placement: {constraints: [node.role == worker]}", True),
+        ("/data/db", "mode: global, placement: {constraints: [node.hostname != one]}", True),
+        ("/data/db", "mode: global, placement: {constraints: [node.hostname == one]}", False),
         ("/var/lib/mysql", "replicas: 1", False),
         ("/var/lib/mysql:ro", "replicas: 2", False),
         ("/var/lib/mysql", "replicas: 2, labels: {cloudlet.one-writer: 'false'}", False),
@@ -281,4 +284,19 @@ def test_an_upgrade_adds_the_guard_and_its_plan_names_the_restart():
 )
 def test_several_servers_do_not_share_a_database_on_network_storage(target, deploy, is_refused):
     lines = refusals(stack(db=f"volumes: ['nas:{target}'], deploy: {{{deploy}}}"))
+    assert ["would run the database in s_nas" in line for line in lines] == [True] * is_refused
+
+
+@pytest.mark.parametrize(
+    ("keys", "is_refused"),
+    [
+        ("environment: {PGDATA: '/pg/{{.Task.Slot}}'}", False),
+        ("environment: {PGDATA: '/pg/{{ .Task.Slot }}/data'}", False),
+        ("environment: {PGDATA: '/pg/{{.Service.Name}}'}", True),
+        ("environment: {PGDATA: '/pg/{{.Task.Slot}}'}, command: [-D, /pg/all]", True),
+        ("environment: {PGDATA: /pg/all}, command: [-D, '/pg/{{.Task.Slot}}']", True),
+    ],
+)
+def test_replicas_may_each_have_their_own_database_on_network_storage(keys, is_refused):
+    lines = refusals(stack(db=f"volumes: ['nas:/pg'], deploy: {{replicas: 2}}, {keys}"))
     assert ["would run the database in s_nas" in line for line in lines] == [True] * is_refused
