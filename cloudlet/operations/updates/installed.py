@@ -52,7 +52,10 @@ def check(app: RunningLab, images: Mapping[str, str]) -> VersionVerdict:
             app.lab.hosts, image_records.view_of(manager), app.registries
         )
     planned = downgrade_inputs.planned(app.spec, images, app.own_lock())
-    return records.check(planned, downgrade_inputs.declared(app.specs.values()))
+    # A stack with a mistake in its file has no spec, but its services are no removed ones.
+    unread = {*app.lab.configured.stacks} - app.specs.keys()
+    waiting = [one.service for one in records.view.deployed if one.stack in unread]
+    return records.check(planned, [*downgrade_inputs.declared(app.specs.values()), *waiting])
 
 
 def pinnable(app: RunningLab, update: Update) -> Update:

@@ -1,7 +1,7 @@
 """`update` judges only its own stack, and rolls back only to data that the old version will get."""
 
 from dataclasses import replace
-from unittest.mock import Mock
+from unittest.mock import MagicMock, Mock
 
 import pytest
 
@@ -14,6 +14,7 @@ from components import compose
 from components.images.versions.update_record import Stage, Update
 from components.services.stack_order import StackOrder
 from components.storage.downgrades.image_history import History, ImageRun
+from components.storage.downgrades.version_model import DeployedService
 
 OLD, NEW, MAJOR = "db:16.1@sha256:a", "db:16.2@sha256:b", "db:17@sha256:c"
 UPDATE = Update(stage=Stage.DONE, began=7, old={"x_db": locked(OLD)}, new={"x_db": locked(NEW)})
@@ -82,3 +83,18 @@ def test_the_failure_of_a_different_stack_does_not_fail_the_new_version(monkeypa
     monkeypatch.setattr(RunningLab, "_is_deployed", lambda _: is_deployed)
     app = RunningLab(lab=Mock(), stack="x", spec=stack(), specs={}, deploy=lambda _: 1, echo=print)
     assert app.up() is is_deployed
+
+
+def test_the_services_of_a_stack_with_an_unreadable_file_do_not_count_as_renamed(monkeypatch):
+    deployed = [
+        DeployedService(service=name, stack=name.partition("_")[0], image=MAJOR, mounts={})
+        for name in ("x_former", "unreadable_db", "removed_db")
+    ]
+    records = Mock(view=Mock(deployed=deployed))
+    monkeypatch.setattr(installed.image_records, "view_of", Mock())
+    monkeypatch.setattr(installed.image_records, "LabRecords", lambda *_: records)
+    monkeypatch.setattr(installed.downgrade_inputs, "planned", Mock())
+    app = MagicMock(specs={"x": stack("data")})
+    app.lab.configured.stacks = dict.fromkeys(("x", "unreadable"))
+    installed.check(app, {})
+    assert records.check.call_args.args[1] == ["x_db", "unreadable_db"]
