@@ -17,9 +17,11 @@ waiting() {
 	check_packages
 }
 
-# The check ends the report of the old packages at once.
+# The check ends the report of the old packages at once. It must end well before the time limit of this script, or a
+# slow package server would make the upgrade count as failed.
 finish() {
 	rm -f "$UNFINISHED"
+	LISTS_SECONDS=45
 	(check_packages) >/dev/null 2>&1 || true
 }
 

@@ -3,6 +3,8 @@
 
 # `pending` has the lines of with_ages. survey.sh and monitoring's measure.sh read `state` and `release`.
 PACKAGES=$CLOUDLET_DIR/packages
+# The time limit for the download of the package lists. A check that never ends would record nothing.
+LISTS_SECONDS=900
 
 # quietly COMMAND...: shows what COMMAND printed only if it fails; sets $printed
 quietly() { printed=$("$@" 2>&1 </dev/null) || die "$(printf '%s\n' "$printed" | tail -n 8)"; }
@@ -26,7 +28,7 @@ simulate_apk() {
 
 # Only `apk update` fails for an index that it could not renew. A simulation takes the cached one without a word.
 apk_updates() {
-	quietly apk update --wait 60
+	quietly bounded "$LISTS_SECONDS" apk update --wait 60
 	# Each repository has a line `v3.25.0-12-g1a2b3c [URL]`. Without any, apk succeeds, and finds nothing newer.
 	contains "$printed" ' [' || die "apk has no repository; write one into /etc/apk/repositories"
 	quietly simulate_apk
@@ -39,7 +41,11 @@ apk_updates() {
 
 apt_updates() {
 	# The steps that install a package take this lock, too, because apt does not wait for that of its lists.
-	quietly flock /etc/apt apt-get -q -o APT::Update::Error-Mode=any update
+	quietly bounded "$LISTS_SECONDS" flock /etc/apt env LC_ALL=C apt-get -q -o APT::Update::Error-Mode=any update
+	# Each source has a line before this one. Without any, apt succeeds, and finds nothing newer.
+	case $printed in
+	'Reading package lists'*) die "apt has no source; write one into /etc/apt/sources.list" ;;
+	esac
 	quietly apt-get -s upgrade --with-new-pkgs
 	# A line is `Inst libc6 [2.41-1] (2.41-2 Debian)`. Conf alone is a package that an earlier upgrade left half installed.
 	printf '%s\n' "$printed" | tr -d '()' | awk '

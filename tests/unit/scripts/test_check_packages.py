@@ -7,7 +7,9 @@ import pytest
 from cloudlet.operations.monitoring import package_problems
 from components.phones import survey
 from components.remote import shell
+from components.remote.ssh import COMMAND_TIMEOUT_SECONDS
 from tests.support.fake_phone import calling
+from tests.support.needed_programs import needed
 from tests.unit.scripts.test_old_system import STAND_IN
 from tests.unit.scripts.test_quiet_rounds import started_by_loop
 
@@ -168,3 +170,23 @@ def test_a_lab_without_the_check_reports_nothing_even_after_an_upgrade_has_looke
     checker.phone.succeeds("programs.sh", "100", "0", "100")
     assert "musl" in checker.phone.succeeds("upgrade.sh", "waiting")
     assert (checker.seen().packages, checker.seen().release) == (None, None)
+
+
+def hang(phone):
+    """Makes the package server silent. A time limit is recorded, and ends at once."""
+    phone.program("apk", f'[ "$1" != update ] || {{ echo "v [url]"; exec {needed("sleep")} 3; }}')
+    limit = f'echo "$1" >"$STATE/limit"; shift; exec {needed("timeout")} 0.3 "$@"'
+    phone.program("timeout", limit)
+
+
+def test_a_first_check_that_hangs_is_reported(checker):
+    hang(checker.phone)
+    checker.look(0)
+    (note,) = checker.notes()
+    assert "does not know whether it lacks updates" in note
+
+
+def test_a_check_that_hangs_does_not_fail_a_finished_upgrade(checker):
+    hang(checker.phone)
+    checker.phone.succeeds("upgrade.sh", "finish")
+    assert int((checker.phone.state / "limit").read_text()) <= COMMAND_TIMEOUT_SECONDS / 2

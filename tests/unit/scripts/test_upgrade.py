@@ -138,3 +138,10 @@ def test_an_upgrade_is_unfinished_until_cloudlet_has_checked_the_reboot(phone: F
     assert phone.succeeds("upgrade.sh", "unfinished") == "yes\n"
     phone.succeeds("upgrade.sh", "finish")
     assert phone.succeeds("upgrade.sh", "unfinished") == "no\n"
+
+
+def test_apt_without_a_source_is_not_up_to_date(phone: FakePhone) -> None:
+    phone.program("apt-get", "echo 'Reading package lists...'")
+    assert "apt has no source" in phone.fails("upgrade.sh", "waiting")
+    phone.program("apt-get", "echo 'Hit:1 http://mirror.example'; echo 'Reading package lists...'")
+    assert waiting(phone) == []
