@@ -130,6 +130,7 @@ main() {
 		return
 	fi
 	remove_charge_limit
+	rm -f "$CHARGE_PROOF"
 	for program in watchdog exchange-names drain-phones keep-reserves share-dns-port confine-tunnels run-jobs check-packages; do
 		remove_program "$program"
 	done

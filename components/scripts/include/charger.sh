@@ -5,6 +5,7 @@
 # While limit_charging.sh runs: its process id, its ceiling, and a state of components/phones/battery.py.
 CHARGE_STATE=/run/cloudlet-limit-charging.state
 # What limit_charging.sh has learned about the switch.
+# shellcheck disable=SC2034 # limit_charging.sh and restore.sh read it
 CHARGE_PROOF=$CLOUDLET_DIR/limit-charging.proof
 # A line with the file and the earlier value of each threshold that limit_charging.sh has lowered.
 OLD_THRESHOLDS=$CLOUDLET_DIR/limit-charging.thresholds
@@ -79,11 +80,12 @@ allow_charging_after_kill() {
 }
 
 # It needs include/services.sh. A program that was killed has not turned charging on.
+# CHARGE_PROOF stays, because a switch that has done harm must get no second test.
 remove_charge_limit() {
 	if [ -e "$CLOUDLET_DIR/limit-charging" ]; then
 		remove_service limit-charging
 		allow_charging
 	fi
 	remove_program limit-charging
-	rm -f "$CHARGE_PROOF" "$OLD_THRESHOLDS"
+	rm -f "$OLD_THRESHOLDS"
 }

@@ -337,6 +337,22 @@ def test_a_new_ceiling_restarts_only_the_program_for_charging(phone: FakePhone) 
     )
 
 
+@pytest.mark.usefixtures("_switch")
+@pytest.mark.parametrize("cause", ["ceiling 100", "missing switch"])
+def test_the_verdict_on_a_switch_stays_until_the_phone_leaves_the_lab(phone, cause) -> None:
+    proof = "var/lib/cloudlet/limit-charging.proof"
+    phone.succeeds("programs.sh", "80", "0", "100", LIMIT_CHARGING=CHARGING)
+    phone.write(proof, "weak 0 none boot kernel\n")
+    if cause == "ceiling 100":
+        phone.succeeds("programs.sh", "100", "0", "100")
+    else:
+        (phone.root / BATTERY / "charge_control_end_threshold").unlink()
+        phone.succeeds("programs.sh", "80", "0", "100", LIMIT_CHARGING=CHARGING)
+    assert phone.read(proof).startswith("weak")
+    phone.succeeds("restore.sh", "phone-1", "cloudlet", "yes", "yes", "yes")
+    assert not (phone.root / proof).exists()
+
+
 # As openrc-run after it has missed its child's end: it waits on a pipe of its own.
 _STUCK_OPENRC = "import os, sys; sys.exit(any(os.read(os.pipe()[0], 4)))"
 

@@ -63,5 +63,5 @@ def test_each_phone_with_a_switch_stops_charging_and_charges_again_whatever_ends
     change_settings(lab, battery={"ceiling": 100, "untriedSwitches": True})
     lab.up().ok()
     assert (on_both(f"cat {SWITCH}"), lab.on("phone-2", f"cat {THRESHOLD}")) == ({"1"}, "100\n")
-    assert on_both("find /etc /var/lib/cloudlet -name '*limit-charging*'") == {""}
+    assert on_both("find /etc /var/lib/cloudlet -name '*limit-charging*'") == {f"{PROGRAM}.proof"}
     assert "charg" not in str(status()["notes"])
