@@ -392,10 +392,13 @@ overwrite() {
 	sync
 }
 
+# is_beside_volumes FOLDER: no link leads out of a mount, even within one file system
+is_beside_volumes() { [ "$(disk_of "$1")" = "$(disk_of "$(readlink -f "$volumes")")" ]; }
+
 # overwrite_folder NAME VOLUME PRESENT FOLDER
 overwrite_folder() {
 	local errors
-	# Without a state, an earlier run has begun to link the files.
+	# Without a state, an earlier run may have begun to link the files.
 	if [ -s "$volumes/$1/$COPIED_STATE" ]; then
 		begin_duplicate "$volumes/$3"
 		if errors=$(put_over "$1" "$4" "$3" 2>&1); then
@@ -403,10 +406,11 @@ overwrite_folder() {
 			return
 		fi
 		rm -rf "$unfinished"
-		# No link leads out of a mount, even within one file system.
-		if fits 0 || [ "$(disk_of "$4")" != "$(disk_of "$(readlink -f "$volumes")")" ]; then
+		if fits 0 || ! is_beside_volumes "$4"; then
 			die "the old files of $2 cannot be copied; check that its disk is not full ($(echo "$errors" | head -n 1))"
 		fi
+	elif ! is_beside_volumes "$4"; then
+		die "the backup of $2 lacks the list of its files; copy them from the volume $1 to $4 by hand"
 	fi
 	free_for_links "$1" "$2"
 	find "$4/" -mindepth 1 -maxdepth 1 -exec rm -rf {} +
