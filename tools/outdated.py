@@ -46,7 +46,7 @@ def pinned_images(root: Path = ROOT) -> list[str]:
             for file in (root / folder).rglob(pattern):
                 named.update(_IMAGE.findall(_DEFAULT.sub(r"\1", file.read_text("utf-8"))))
     images = {familiar(image) for image in named if "$" not in image}
-    return sorted(it for it in images if tag_versions.has_version(tag_versions.tag_of(it)))
+    return sorted(name for name in images if tag_versions.has_version(tag_versions.tag_of(name)))
 
 
 def newest_tag(image: str, tags: Iterable[str]) -> str:

@@ -299,7 +299,8 @@ def _apply_changes(volume: Path) -> None:
         target = volume / NEW / Path(top).relative_to(volume / NEW_CHANGES)
         # A container may have put a link in the place of a folder.
         if target.is_dir() and target.resolve() == target:
-            for name in (*files, *(it for it in folders if Path(top, it).is_symlink())):
+            links = (folder for folder in folders if Path(top, folder).is_symlink())
+            for name in (*files, *links):
                 Path(top, name).replace(target / name)
     shutil.rmtree(volume / NEW_CHANGES)
 
