@@ -80,9 +80,8 @@ def _choose(app: RunningLab, only: str, *, keeps_data: bool) -> tuple[Update, bo
         change = previous.last_change(manager.get("/services"), app.stack, only, app.own_lock())
     if change and (last is None or _is_later(change, last)):
         services = app.spec.services.items()
-        is_harmless = not downgrade_inputs.has_data(app.spec) or all(
-            coverage.is_sidecar(one) for key, one in services if f"{app.stack}_{key}" in change.new
-        )
+        sidecars = {f"{app.stack}_{key}" for key, one in services if coverage.is_sidecar(one)}
+        is_harmless = not downgrade_inputs.has_data(app.spec) or sidecars.issuperset(change.new)
         if keeps_data or is_harmless:
             return change, True
     if last:

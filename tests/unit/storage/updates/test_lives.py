@@ -19,6 +19,7 @@ RARE = (
     4101734,  # a killed rollback is continued as a trial, and that is killed, too
     4102646,  # `update` meets an interrupted update of a tag that the files no longer have
     4105355,  # a service returns to the files after an update has kept newer data
+    7301379,  # an undo follows a rename that is not deployed
 )
 BATCHES = [
     *batched(QUICK, 10, strict=True),
