@@ -15,6 +15,7 @@ from components.compose.identifiers import (
 from components.compose.model import Mount, Port, Service
 from components.compose.node import YamlNode, one_of
 from components.compose.spelling import TYPING_MISTAKE, nearest
+from components.project.program_terms import setting_name
 
 # The prefix of all labels that cloudlet reads or sets.
 _PREFIX = "cloudlet."
@@ -75,7 +76,7 @@ def check_names(on_service: YamlNode, mounts: Iterable[Mount], stack: str) -> No
             node.warn(f"the service has no volume {about}; {hint}")
             continue
         if setting := nearest(name.removeprefix(_PREFIX), _OF_HOSTNAME, alike=TYPING_MISTAKE):
-            hint = f"write {setting} at the hostname, under cloudlet:names"
+            hint = f"write {setting} at the hostname, under {setting_name('cloudlet:names')}"
             node.warn(f"cloudlet reads no such label; {hint}")
             continue
         near = nearest(

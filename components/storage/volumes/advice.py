@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from components.base.durations import format_duration
 from components.project.hints import hint
-from components.project.program_terms import by_form, lab_source
+from components.project.program_terms import by_form, lab_source, setting_name
 from components.storage.backups import backup_keys, old_passwords
 
 from .decision import DataState, VolumeVerdict
@@ -138,8 +138,8 @@ def _step_to_read_backups(volume: str, scan: VolumeScan) -> str:
         return step_to_enable_backups()
     if backup_keys.NO_KEY in scan.unreadable[volume]:
         return (
-            f"`{hint('up')}` opens the backups with backupPassword, unless the lab's file has "
-            "cloudlet:backup: false"
+            f"`{hint('up')}` opens the backups with backupPassword, unless {lab_source()} has "
+            f"{setting_name('cloudlet:backup: false')}"
         )
     if old_passwords.WRONG_PASSWORD in scan.unreadable[volume]:
         return f"to open the backups, {old_passwords.step_to_add()}"

@@ -121,7 +121,7 @@ def test_stop_also_keeps_a_new_env_file_out_of_git(lab, monkeypatch):
     for module in (prepare, stopping):
         monkeypatch.setattr(module, "current_layout", lambda: Mock(root=lab.root))
     monkeypatch.setattr(prepare, "stack", lambda _: lab)
-    monkeypatch.setattr(stopping.lifecycle, "deploy", Mock())
+    monkeypatch.setattr(stopping.lifecycle, "deploy", Mock(return_value=0))
     stopping.set_and_deploy(lab.name, "notes", stopped=True, yes=True, verbose=False)
     git(lab, "add", ".")
     assert PLANTED not in git(lab, "diff", "--cached")
