@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
-from pydantic import SecretStr
+lazy from pydantic import SecretStr
 
 from components.remote.parallel import query_all
 from components.remote.ssh import Host

@@ -7,7 +7,7 @@ from typing import Any, NotRequired, TypedDict
 
 import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
-from pydantic import SecretStr
+lazy from pydantic import SecretStr
 
 from components.dynamic import Provider, echo_once
 from components.dynamic.props import UNSETTLED
