@@ -73,7 +73,7 @@ with_ages() {
 }
 
 # postmarketOS, which is now called Nura, supports a release until the month after the next one has come:
-# https://gitlab.nura.eco/nura/pmaports/-/blob/main/docs/releases.md
+# see the page "Releases" in the documentation of https://gitlab.nura.eco/nura/pmaports
 release_facts() {
 	(
 		# shellcheck source=/dev/null
