@@ -1,8 +1,8 @@
 """Decides whether a rollout may start a service's new task before its old one stops. No I/O."""
 
 from components.compose import Service, storage
-from components.placement.pipeline import is_single_task
 from components.storage.downgrades import data_paths
+lazy from components.placement.pipeline import is_single_task
 
 
 def may_start_first(service: Service) -> bool:
