@@ -28,6 +28,7 @@ PURE_CACHES = {
     "components.base.slow_hash.slow_hash",
     "components.remote.shell.needed_parts",
     "components.remote.shell.text",
+    "components.storage.backups.backup_keys.seed",
     "components.storage.backups.scheduled_backups._derive_key",
     "components.storage.backups.scheduled_backups.phone_key",
     "components.storage.failover.failover_package.archive",
