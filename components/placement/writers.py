@@ -37,6 +37,7 @@ _FIRST_WITH_OWN_FOLDER = 18
 _POSTGRES_PARENT = "/var/lib/postgresql"
 _SQLITE_SETTING = re.compile(r"^sqlite|/.*\.(db|sqlite3?)($|\?)", re.IGNORECASE)
 _TASK_TEMPLATE = re.compile(r"\{\{\s*\.Task\.")
+_TASK_OR_NODE_TEMPLATE = re.compile(r"\{\{\s*\.(Task\.|Node\.(ID|Hostname))")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -122,7 +123,8 @@ def _is_per_task(service: Service, path: PurePosixPath) -> bool:
     """Whether each task has its own ``path``. Swarm fills in a template in a variable, but not in
     a command."""
     texts = str(path), service.environment.get("PGDATA", "")
-    return all(_TASK_TEMPLATE.search(text) for text in texts)
+    template = _TASK_OR_NODE_TEMPLATE if service.mode == "global" else _TASK_TEMPLATE
+    return all(template.search(text) for text in texts)
 
 
 def _of_twins(spec: StackSpec, stacks: Iterable[StackSpec]) -> Iterator[SharedFolder]:

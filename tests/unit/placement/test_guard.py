@@ -300,3 +300,10 @@ def test_several_servers_do_not_share_a_database_on_network_storage(target, depl
 def test_replicas_may_each_have_their_own_database_on_network_storage(keys, is_refused):
     lines = refusals(stack(db=f"volumes: ['nas:/pg'], deploy: {{replicas: 2}}, {keys}"))
     assert ["would run the database in s_nas" in line for line in lines] == [True] * is_refused
+
+
+@pytest.mark.parametrize(("deploy", "is_refused"), [("mode: global", False), ("replicas: 2", True)])
+def test_a_database_for_each_phone_is_one_for_each_task_only_in_global_mode(deploy, is_refused):
+    variables = "environment: {PGDATA: '/pg/{{.Node.Hostname}}'}"
+    lines = refusals(stack(db=f"volumes: ['nas:/pg'], deploy: {{{deploy}}}, {variables}"))
+    assert ["would run the database in s_nas" in line for line in lines] == [True] * is_refused
