@@ -15,6 +15,7 @@ RUN printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d && chmod +x /usr/sbin/
       openrc systemd systemd-oomd dbus openssh-server sudo sudo-rs opendoas docker.io docker-cli crun restic btrfs-progs \
       attr e2fsprogs network-manager dnsmasq-base python3-gi gir1.2-glib-2.0 \
       avahi-daemon avahi-utils keepalived iproute2 iptables nftables iputils-ping kmod procps busybox curl ca-certificates faketime \
+      wireguard-tools wireguard-go \
  && cd /tmp && apt-get download -q libpam-systemd && dpkg -x libpam-systemd_*.deb / && rm *.deb \
  && carry() { name=$1; shift; mkdir -p "/usr/local/lib/phone/packages/$name"; \
       dpkg -L "$@" | while read -r file; do \

@@ -8,7 +8,7 @@ export here
 root=$out/root
 phone=systemd-sysv,libpam-systemd,dbus,polkitd,kmod,procps,linux-image-amd64,initramfs-tools,zstd
 phone=$phone,openssh-server,sudo,network-manager,wpasupplicant,wireless-regdb,nftables,iptables
-phone=$phone,iproute2,iputils-ping,ca-certificates,busybox-static,docker.io,docker-cli,keepalived,ipvsadm
+phone=$phone,iproute2,iputils-ping,ca-certificates,busybox-static,docker.io,docker-cli,keepalived,ipvsadm,wireguard-tools
 # For backups and failover. The phone reaches no package server.
 phone=$phone,attr,btrfs-progs,openssh-client,python3
 air=iw,hostapd,dnsmasq-base,docker-registry
