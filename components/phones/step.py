@@ -24,6 +24,8 @@ from .survey import cached_survey
 
 # A phone may have to download Docker over a slow wifi.
 STEP_TIMEOUT_SECONDS = 3600.0
+# No service depends on these programs.
+_MAY_COME_LATER = ("limit_charging", "check_packages")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -100,17 +102,17 @@ class Step(Resource, module="cloudlet", name="Step"):
 
 
 def _may_wait(olds: _Inputs, news: _Inputs, changed: Collection[str]) -> bool:
-    """Returns whether a phone that is off can get the change later: newer scripts, and the charge
-    limit, whose default comes with the release."""
+    """Returns whether a phone that is off can get the change later: newer scripts, and the programs
+    whose default comes with the release."""
     return {*changed} <= {"digest", "script"} and (
-        _without_charge_limit(olds["script"]) == _without_charge_limit(news["script"])
+        _without_new_defaults(olds["script"]) == _without_new_defaults(news["script"])
     )
 
 
-def _without_charge_limit(script: Mapping[str, Any]) -> object:
+def _without_new_defaults(script: Mapping[str, Any]) -> object:
     return (
         script.get("arguments", [])[1:],
-        [name for name in script.get("programs", ()) if name != "limit_charging"],
+        [name for name in script.get("programs", ()) if name not in _MAY_COME_LATER],
         {name: value for name, value in script.get("variables", {}).items() if value},
     )
 

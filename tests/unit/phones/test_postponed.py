@@ -3,9 +3,11 @@
 import pulumi
 import pytest
 
+from components import Phone
 from components.phones import postponed, step
 from components.remote.ssh import HostKeyError, UnreachableError
 from tests.support.phone_samples import phone_args
+from tests.support.recorder import run
 
 HOST = phone_args("one").host
 PATH = "/run/cloudlet-steps/engine-new.sh"
@@ -73,6 +75,19 @@ def test_a_new_charge_limit_waits_for_its_phone(monkeypatch):
     }
     newer = PROGRAMS | {"digest": "new", "script": limited}
     assert step.StepProvider().update("one", PROGRAMS, newer).outs == PROGRAMS
+
+
+def test_the_default_programs_wait_for_a_phone_of_the_last_release(monkeypatch):
+    monkeypatch.setattr(step, "_run", off)
+    released = {
+        "arguments": ["100", "10", "55"],
+        "programs": ["exchange_names", "watchdog", "keep_reserves", "drain_phones"],
+        "variables": {"UNTRIED_SWITCHES": "", "DNS_PORT": "0", "CLOSED_TO_TUNNELS": ""},
+    }
+    (made,) = run(lambda: Phone("one", address="10.0.0.1"))[0].of("Step")
+    old = PROGRAMS | {"script": released}
+    newer = PROGRAMS | {"digest": "new", "script": made.inputs["script"]}
+    assert step.StepProvider().update("one", old, newer).outs == old
 
 
 def test_a_phone_with_a_different_host_key_is_left_to_the_error_of_its_step(monkeypatch):
