@@ -14,7 +14,7 @@ DOCKER_SECONDS=120
 
 # Docker's bridges count with their whole subnets, because the routing mesh has an address there.
 own_addresses() {
-	ip -o -4 address show scope global | awk '$2 !~ /^(docker|br-)/ { sub("/.*", "", $4) } { print $4 }'
+	ip -o -4 address show | awk '$2 !~ /^(docker|br-)/ { sub("/.*", "", $4) } $2 != "lo" { print $4 }'
 }
 
 # rules ADDRESS...: one transaction that replaces the table. Docker asks the network's name server as root from the

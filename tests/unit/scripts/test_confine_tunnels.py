@@ -17,9 +17,11 @@ events)
 esac
 """
 IP = """
+echo "1: lo    inet 127.0.0.1/8 scope host lo"
 echo "2: wlan0    inet 192.168.8.12/24 scope global wlan0"
 echo "3: usb0    inet 172.16.42.1/16 scope global usb0"
 echo "4: docker_gwbridge    inet 172.18.0.1/16 scope global docker_gwbridge"
+case $* in *global*) ;; *) echo "5: cloudlet-wg    inet 192.0.0.8/32 scope link cloudlet-wg" ;; esac
 """
 
 
@@ -47,6 +49,7 @@ def test_a_tunnel_loses_the_way_to_the_lab_and_to_its_own_phone(with_tunnel, con
         "192.168.8.12",
         "172.16.42.1",
         "172.18.0.1/16",
+        "192.0.0.8",
     ]
 
 

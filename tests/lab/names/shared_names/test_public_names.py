@@ -31,7 +31,7 @@ def seen(visitor, path, options=""):
 def answering(lab, phone, service):
     """The published ports that accept a connection from the phone's container of this service. It
     tries each phone's address, and each other address of its own phone."""
-    own = lab.on(phone, "ip -o -4 address show scope global")
+    own = lab.on(phone, "ip -o -4 address show | grep -v ' lo '")
     addresses = {it["address"] for it in lab.value("phones").values()} | {ADDRESS}
     addresses |= {*re.findall(r"inet ([\d.]+)", own)}
     tries = " ".join(
