@@ -12,6 +12,7 @@ from .base.arguments import check_one_form
 from .compose import StackSpec
 from .dynamic import interruption, program_state
 from .phones import programs, wifi
+from .phones.admitted import Admitted
 from .phones.commands import PhoneCommands
 from .phones.condition import Condition
 from .phones.contact import Contact
@@ -22,7 +23,7 @@ from .phones.keywords import PhoneKeywords, read_keywords
 from .phones.login import stored_key_file
 from .phones.open_ports import FirewallPorts, OpenPorts
 from .phones.phone_args import PhoneArgs
-from .phones.phones_only import Admitted, PhonesOnly
+from .phones.phones_only import PhonesOnly
 from .phones.scheduler import Scheduler
 from .phones.step import Step
 from .phones.wifi import Wifi, WifiJoined

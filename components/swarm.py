@@ -25,7 +25,8 @@ from .members.membership import Membership, MembershipArgs
 from .members.swarm_end import SwarmEnd
 from .members.swarm_init import SwarmInit, SwarmSettings
 from .phone import Phone
-from .phones.phones_only import Admitted
+from .phones.admitted import Admitted
+from .phones.encryption.resource import Encryption
 from .placement.constraints import Node
 from .placement.groups import volume_groups
 from .pulumi_compat import is_mocked, pass_on_aliases
@@ -187,7 +188,8 @@ class Swarm(pulumi.ComponentResource):
         workers = [key for key in args.members if key not in self._managers]
 
         # First, because a resource waits only for those parts of a phone that exist by then.
-        closed = self._close_ports()
+        admitted = self._admitted()
+        closed = {key: phone.admit_only(admitted) for key, phone in self.phones.items()}
         known = self._known_managers(workers)
         self.init = self._initialize(known, after=[closed[key] for key in self._managers])
         self.access = Access(swarm_id=self.init.id, reachable_through=known.hosts)
@@ -198,6 +200,10 @@ class Swarm(pulumi.ComponentResource):
             pace.allow_stalls()
         self.worker_token = pulumi.Output.secret(self.init.worker_token)
         self.manager_token = pulumi.Output.secret(self.init.manager_token)
+        storage = args.storage or self._usual_storage()
+        self.stacks = DeclaredStacks(storage.plan.order if storage.plan else None)
+        # After `init`, which refuses a swarm with nodes that the links would cut off.
+        encrypted = self._encrypt(admitted, after=[*closed.values()])
         # A destroy undoes the managers' steps after the swarm's end. In a first `up`, `init` does
         # not wait for all of them.
         is_first_up = program_state.is_first_up()
@@ -207,11 +213,9 @@ class Swarm(pulumi.ComponentResource):
             phones=[*self.hosts.values()],
             access=self.access,
             taken_over=self.init.taken_over,
-            opts=pulumi.ResourceOptions(parent=self, depends_on=set_up),
+            opts=pulumi.ResourceOptions(parent=self, depends_on=[*set_up, *encrypted]),
         )
 
-        storage = args.storage or self._usual_storage()
-        self.stacks = DeclaredStacks(storage.plan.order if storage.plan else None)
         # As an Output, so that Pulumi waits for it, and reports its errors.
         pulumi.Output.from_input(self._serve_stacks())
         self.inventory = Inventory(self.access, self.stacks, self.node_ids)
@@ -221,9 +225,9 @@ class Swarm(pulumi.ComponentResource):
         volumes = pulumi.Output.from_input(self._volumes())
 
         # Managers first, so that new ones vote before an old one becomes a worker.
-        managers = [self._join(key, [self.init, volumes]) for key in self._managers]
+        managers = [self._join(key, [self.init, *encrypted, volumes]) for key in self._managers]
         for key in workers:
-            self._join(key, [*managers, volumes])
+            self._join(key, [*managers, *encrypted, volumes])
         self.takes_objects = self
         if is_first_up:
             self.takes_objects = pulumi.Output.from_input(self._first_member())
@@ -272,15 +276,39 @@ class Swarm(pulumi.ComponentResource):
         registries = Registries(mirror=mirrors[-1] if mirrors else None)
         return StorageArgs(registries=registries, backup_is_default=self.args.backup)
 
-    def _close_ports(self) -> dict[str, pulumi.Resource]:
+    def _admitted(self) -> Admitted:
         settings = self.args.settings
-        admitted = Admitted(
+        return Admitted(
             phones=[phone.args.address for phone in self.phones.values()],
             others=settings.admit,
             data_path_port=settings.data_path_port,
             registry=self.phones[self._managers[0]].args.registry,
+            encrypt=settings.encrypt,
         )
-        return {key: phone.admit_only(admitted) for key, phone in self.phones.items()}
+
+    def _encrypt(self, admitted: Admitted, after: Sequence[pulumi.Resource]) -> list[Encryption]:
+        """Returns the resource after which the phones' links are encrypted, if there is one."""
+        if admitted.wireguard != "needed":
+            return []
+
+        async def proxied_ports() -> list[str]:
+            await self.stacks.complete
+            proxied = (
+                port
+                for key, phone in self.phones.items()
+                for port in (*phone.args.open_ports.proxied, *self.proxied_ports[key])
+            )
+            return [*map(str, sorted({*proxied}))]
+
+        encryption = Encryption(
+            f"{self.name}-encryption",
+            phones=[*self.hosts.values()],
+            admitted=admitted,
+            proxied_ports=proxied_ports(),
+            swarm_id=self.init.id,
+            opts=pulumi.ResourceOptions(parent=self, depends_on=after),
+        )
+        return [encryption]
 
     def _known_managers(self, workers: Sequence[str]) -> KnownManagers:
         names = [*self._managers, *workers[: max(0, MAX_KNOWN_PHONES - len(self._managers))]]

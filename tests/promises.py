@@ -37,6 +37,7 @@ PROMISES = {
     "wifi": "A wrong wifi setting never locks cloudlet out of a phone",
     "docker": "Docker runs after a reboot, and the user's daemon.json keeps its settings",
     "firewall": "Only the lab's phones reach Swarm and the registry; other firewall rules stay",
+    "encryption": "Nothing readable crosses the wifi between the phones, also after an upgrade",
     "preflight": "One error names everything that a phone lacks, before the swarm starts",
     "phone-off": "A phone that is off blocks nothing, and stays in the state",
     "self-repair": "Phones recover from wifi drops and power cuts without the computer",

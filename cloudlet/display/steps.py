@@ -24,6 +24,7 @@ _WORDS: Final = {
     + ("switching the graphical interface on",),
     "OpenPorts": ("opening ports",) * 2 + ("closing ports",),
     "PhonesOnly": ("admitting only the lab's phones",) * 2 + ("removing its firewall rules",),
+    "Encryption": ("encrypting the phones' traffic",) * 2 + ("removing WireGuard",),
     "Scheduler": ("installing the scheduler",) * 2 + ("removing the scheduler",),
     "Condition": ("checking the result", "repairing", ""),
     "Copies": ("installing scheduled backups",) * 2 + ("removing scheduled backups",),

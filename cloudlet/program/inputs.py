@@ -149,6 +149,7 @@ def read(
             data_path_port=lab.swarm.data_path_port,
             token_epoch=lab.token_epoch,
             admit=tuple(lab.swarm.admit),
+            encrypt=lab.swarm.encrypt,
         ),
         stacks=specs,
         contexts=contexts,

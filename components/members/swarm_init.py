@@ -11,7 +11,7 @@ from pulumi.output import contains_unknowns
 
 from components.base import quorum, ranges
 from components.base.argument_errors import ArgumentValueError
-from components.base.arguments import check_plain, check_range
+from components.base.arguments import check_plain, check_range, check_type
 from components.base.polling import poll
 from components.compose.units import SECOND
 from components.dial import ELECTION_SECONDS, QUORUM_NEXT_STEPS
@@ -58,7 +58,8 @@ IMMUTABLE_SETTINGS = {
 @dataclass(frozen=True, kw_only=True)
 class SwarmSettings:
     """The swarm's settings. Durations are in nanoseconds. In an existing swarm, only durations,
-    ``admit`` and ``token_epoch`` can change. Raises ValueError for a value that Docker refuses."""
+    ``admit``, ``encrypt`` and ``token_epoch`` can change. Raises ValueError for a value that Docker
+    refuses."""
 
     address_pool: str = "10.20.0.0/16"
     """The range of addresses for overlay networks."""
@@ -74,10 +75,13 @@ class SwarmSettings:
     """Changing this number rotates the join tokens."""
     admit: Sequence[str] = ()
     """Addresses and networks that reach Swarm's ports and the registry, besides the members."""
+    encrypt: bool = True
+    """Whether WireGuard encrypts the overlay networks and the registry between the members."""
 
     def __post_init__(self) -> None:
         check_plain("SwarmSettings", vars(self), "token_epoch")
         _check_admit(self.admit)
+        check_type("SwarmSettings.encrypt", self.encrypt, bool)
         masks = ranges.ADDRESS_POOL_MASK.in_program
         shortest = max(masks.lowest, IPv4Network(self.address_pool).prefixlen)
         check_range(

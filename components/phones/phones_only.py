@@ -1,32 +1,21 @@
 """Admits only the lab's phones to the ports of Swarm and of the lab's registry, on one phone."""
 
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable
 from ipaddress import IPv4Network, collapse_addresses
-from typing import Any
+from typing import Any, NotRequired
 
 import pulumi
 from pulumi.dynamic import Resource
 
 from components.dynamic import plan_words
-from components.images.registry_place import RegistryPlace
 from components.remote import shell
 from components.remote.ssh import COMMAND_TIMEOUT_SECONDS
 
 from . import installed
+from .admitted import Admitted
+from .encryption import resource as encryption
 
 SCRIPT = "phones_only.sh"
-
-
-@dataclass(frozen=True, kw_only=True)
-class Admitted:
-    """Who reaches Swarm's ports and the registry: the addresses of the swarm's ``phones``, and the
-    addresses or networks ``others``."""
-
-    phones: Sequence[pulumi.Input[str]]
-    others: Sequence[str]
-    data_path_port: int
-    registry: RegistryPlace | None
 
 
 class _Props(installed.InstalledProps):
@@ -36,6 +25,7 @@ class _Props(installed.InstalledProps):
     data_path_port: float
     pull_ports: list[str]
     push_port: str
+    wireguard: NotRequired[str]
     script: str  # its digest
 
 
@@ -51,7 +41,7 @@ class PhonesOnlyProvider(installed.Installer):
     )
     updates = (
         *("phone", "address", "phones", "others", "data_path_port", "pull_ports", "push_port"),
-        *("script", *installed.INCOMPLETE),
+        *("wireguard", "script", *installed.INCOMPLETE),
     )
 
     def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
@@ -69,8 +59,14 @@ class PhonesOnlyProvider(installed.Installer):
             f"{props['data_path_port']:.0f}",
             ", ".join(props["pull_ports"]),
             props["push_port"],
+            props.get("wireguard", "off"),
         )
         return installed.run(props, SCRIPT, *arguments, settings=_program(), seconds=seconds)
+
+    def delete(self, _id: str, _props: _Props) -> None:
+        # Only now has the phone left the swarm. An error keeps this resource for the next `up`.
+        encryption.revoke(_props["address"])
+        super().delete(_id, _props)
 
 
 class PhonesOnly(Resource, module="cloudlet", name="PhonesOnly"):
@@ -95,8 +91,9 @@ class PhonesOnly(Resource, module="cloudlet", name="PhonesOnly"):
             "phones": pulumi.Output.all(*admitted.phones).apply(sorted),
             "others": sorted(admitted.others),
             "data_path_port": admitted.data_path_port,
-            "pull_ports": [str(registry.port), str(registry.cache_port)] if registry else [],
+            "pull_ports": [*map(str, admitted.pull_ports)],
             "push_port": str(registry.push_port) if registry else "",
+            "wireguard": admitted.wireguard,
             "script": provider.digest(),
         }
         super().__init__(provider, name, props, opts)

@@ -108,6 +108,8 @@ class Survey:
     are the watchdog's restarts of Docker in the last day, with their time and reason; ``unreached``
     is what the watchdog keeps failing to reach. ``unproven_probes`` are the watchdog's probes that
     fail, and have never succeeded with this Docker. ``addresses`` are the phone's IPv4 addresses.
+    ``plain_links`` and ``broken_links`` have the addresses of the phones with which this one's
+    WireGuard is not yet in use, or does not work.
     """
 
     facts: Mapping[str, str]
@@ -127,6 +129,8 @@ class Survey:
     unreached: str = ""
     unproven_probes: tuple[str, ...] = ()
     addresses: tuple[str, ...] = ()
+    plain_links: tuple[str, ...] = ()
+    broken_links: tuple[str, ...] = ()
     # Both are None until the phone's daily check has recorded them.
     packages: PackageRecord | None = None
     release: Release | None = None
@@ -140,10 +144,10 @@ class Survey:
         return _integer(self.facts.get("free_disk_mb", ""))
 
 
-def survey(host: Host, *, query_timeout: float = 8.0) -> Survey:
-    """Reads the phone's state. ``query_timeout`` limits each Docker or NetworkManager query. Raises
-    PhoneError."""
-    printed, asked_at = _run_survey(host, query_timeout)
+def survey(host: Host, *, query_timeout: float = 8.0, with_links: bool = False) -> Survey:
+    """Reads the phone's state. ``query_timeout`` limits each Docker or NetworkManager query. Trying
+    its links takes seconds if another phone is off. Raises PhoneError."""
+    printed, asked_at = _run_survey(host, query_timeout, *(["links"] if with_links else []))
     return parse(printed, asked_at=asked_at, answered_at=time.time())
 
 
@@ -227,6 +231,8 @@ def parse(text: str, *, asked_at: float, answered_at: float) -> Survey:
         unreached=reported.get("unreached", ""),
         unproven_probes=tuple(reported.get("unproven_probes", "").split()),
         addresses=tuple(reported.get("addresses", "").split()),
+        plain_links=tuple(reported.get("plain_links", "").split()),
+        broken_links=tuple(reported.get("broken_links", "").split()),
         packages=PackageRecord.parse(reported),
         release=Release.parse(reported),
     )

@@ -43,6 +43,7 @@ _OF_LAB: Final = {
     "cloudlet:phones": "your program",
     "cloudlet:registry": "the RegistryPlace",
     "cloudlet:stacks": "your program",
+    "cloudlet:swarm: {encrypt: false}": "SwarmSettings(encrypt=False)",
     "registry.port": "RegistryPlace.port",
     "swarm.admit": "SwarmSettings(admit=…)",
     "swarm.addressPool": "address_pool",
@@ -57,7 +58,7 @@ _OF_ONE_PHONE: Final = {
 }
 _KEY_IN_SCRIPT: Final = re.compile(
     r"\b(cloudlet:(routing: host|backup(: false)?|wifi(Password|\.ssid|\.static)?)"
-    r"|ssh\.allowPasswords|swarm\.admit)\b"
+    r"|ssh\.allowPasswords|swarm\.admit)\b|cloudlet:swarm: \{encrypt: false\}"
 )
 _ADDRESS_IN_SCRIPT: Final = re.compile(r"\bphones\.([\w-]+)\.address\b")
 

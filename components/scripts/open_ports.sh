@@ -3,6 +3,7 @@
 # network. The TCP ports PROXIED open only to the addresses PROXIES. Both of these lists have commas.
 # shellcheck shell=sh
 . include/firewall.sh
+. include/wireguard.sh
 
 PORTS_FILE=/etc/nftables.d/64_cloudlet-ports.nft
 PORTS_MARK='host ports of cloudlet'
@@ -29,7 +30,7 @@ matches() {
 	network=$(ip -o -4 address show | awk -v own="$1/" 'index($4, own) == 1 { print $4; exit }')
 	for port in $2; do
 		port="${port#*/} dport ${port%/*}"
-		printf '%s\n' "iifname \"$interface\" ip saddr $network $port" \
+		printf '%s\n' "iifname { \"$interface\", \"$WG_INTERFACE\" } ip saddr $network $port" \
 			"iifname \"$interface\" ip6 saddr fe80::/10 $port" "iifname \"docker*\" $port"
 	done
 	if has_ssdp "$2"; then
@@ -37,7 +38,8 @@ matches() {
 		printf '%s\n' "iifname \"$interface\" ip saddr $network $port" "iifname \"$interface\" ip6 saddr fe80::/10 $port"
 	fi
 	if [ -n "$3" ]; then
-		printf '%s\n' "iifname \"$interface\" ip saddr { $4 } tcp dport { $3 }" "iifname \"docker*\" tcp dport { $3 }"
+		printf '%s\n' "iifname { \"$interface\", \"$WG_INTERFACE\" } ip saddr { $4 } tcp dport { $3 }" \
+			"iifname \"docker*\" tcp dport { $3 }"
 	fi
 }
 

@@ -1,6 +1,7 @@
-# phones_only.sh serve|state|remove PHONE ADDRESS PHONES ADMITTED DATA_PATH_PORT PULL_PORTS PUSH_PORT, as root.
+# phones_only.sh serve|state|remove PHONE ADDRESS PHONES ADMITTED DATA_PATH_PORT PULL_PORTS PUSH_PORT WIREGUARD, as root.
 # Admits only the addresses ADMITTED to Swarm's ports and the registry's PULL_PORTS, now and at each boot. PHONES are the
-# addresses of the lab's phones. The lists have commas. Without a registry, the last two arguments are empty.
+# addresses of the lab's phones. The lists have commas. Without a registry, its ports are empty.
+# WIREGUARD is `needed`, `unneeded` or `off`; encryption.sh sets it up.
 # If everybody is admitted, the phone gets no rules, so its kernel needs no nftables.
 # The text of programs/keep_rules.sh is in the variable KEEP_RULES in front of this text.
 #
@@ -9,13 +10,14 @@
 . include/services.sh
 . include/faults.sh
 . include/nft.sh
+. include/wireguard.sh
 . include/phones_only.sh
 
 PROGRAM=$CLOUDLET_DIR/phones-only
 EVERYBODY=0.0.0.0/0
 
 # swarm_ports DATA_PATH_PORT: rules that send packets for Swarm's ports to the chain `admit`
-swarm_ports() { printf 'tcp dport { 2377, 7946 } goto admit; udp dport { 7946, %s } goto admit' "$1"; }
+swarm_ports() { printf 'tcp dport { 2377, 7946 } goto admit; udp dport { 7946, %s, %s } goto admit' "$WG_PORT" "$1"; }
 
 # registry_ports PORTS VERDICT: prints no rule for a lab without a registry
 registry_ports() {
@@ -80,7 +82,7 @@ rules() {
 			chain output {
 				type filter hook output priority -300
 				udp sport 7946 udp dport 7946 update @members { ip daddr }
-				ip saddr != $1 ip daddr { $2 } udp dport { 7946, $4 } ip saddr set $1
+				ip saddr != $1 ip daddr { $2 } udp dport { 7946, $WG_PORT, $4 } ip saddr set $1
 			}
 		}
 		table ip $RULES_TABLE
@@ -94,13 +96,36 @@ rules() {
 	END
 }
 
-serve() {
-	local text
-	local how=''
-	if [ "$3" = "$EVERYBODY" ]; then
-		remove_phones_only
-		return
+# It tries each feature on an interface and a table of its own.
+has_wireguard() {
+	local probe=cloudlet-probe
+	if wg_is_up; then
+		return 0
 	fi
+	ip link delete "$probe" 2>/dev/null || true
+	if ip link add "$probe" type wireguard 2>/dev/null; then
+		ip link delete "$probe"
+	elif ! have wireguard-go || [ ! -c /dev/net/tun ]; then
+		return 1
+	fi
+	ip rule show >/dev/null 2>&1 &&
+		nft -c -f - 2>/dev/null <<-END
+			table ip $probe {
+				chain routed { type route hook output priority 0; ct mark set 1; }
+				chain translated { type nat hook postrouting priority 0; snat to 127.0.0.1; }
+			}
+		END
+}
+
+check_wireguard() {
+	need_nft
+	has_wireguard || die "the kernel cannot encrypt the traffic between the phones; it needs CONFIG_WIREGUARD," \
+		"CONFIG_IP_MULTIPLE_TABLES, CONFIG_NF_CONNTRACK_MARK, CONFIG_NFT_CT and CONFIG_NFT_NAT. To send that traffic" \
+		"unencrypted, write cloudlet:swarm: {encrypt: false}"
+}
+
+load_rules() {
+	local text
 	text=$(rules "$@")
 	need_nft
 	# Before the file is written, because a file that nft refuses would keep the phone's own firewall from starting.
@@ -109,6 +134,10 @@ serve() {
 			"CONFIG_NF_TABLES_INET, CONFIG_NFT_CT and CONFIG_NFT_NAT. To leave those ports open to the whole" \
 			"network, write $EVERYBODY into swarm.admit"
 	put_file "$RULES_FILE" 644 "$text" || true
+}
+
+install_program() {
+	local how=''
 	if put_file "$PROGRAM" 755 "${KEEP_RULES?}"; then
 		how=restart
 	fi
@@ -119,14 +148,37 @@ serve() {
 	start_service phones-only "$how"
 }
 
-state() {
-	[ "$3" != "$EVERYBODY" ] || return 0
-	if ! nft list chain inet "$RULES_TABLE" input 2>/dev/null | grep -q 'goto admit'; then
-		echo "Swarm's ports are open to other machines"
+# needs_program ADMITTED WIREGUARD
+needs_program() { [ "$1" != "$EVERYBODY" ] || [ "$2" = needed ]; }
+
+serve() {
+	case $7 in
+	needed) check_wireguard ;;
+	off) remove_wg ;;
+	esac
+	if [ "$3" = "$EVERYBODY" ]; then
+		remove_rules
+	else
+		load_rules "$@"
 	fi
-	file_fault "$RULES_FILE" "$(rules "$@")"
-	file_fault "$PROGRAM" "${KEEP_RULES?}"
-	service_fault phones-only
+	if needs_program "$3" "$7"; then
+		install_program
+	else
+		remove_program phones-only
+	fi
+}
+
+state() {
+	if [ "$3" != "$EVERYBODY" ]; then
+		if ! nft list chain inet "$RULES_TABLE" input 2>/dev/null | grep -q 'goto admit'; then
+			echo "Swarm's ports are open to other machines"
+		fi
+		file_fault "$RULES_FILE" "$(rules "$@")"
+	fi
+	if needs_program "$3" "$7"; then
+		file_fault "$PROGRAM" "${KEEP_RULES?}"
+		service_fault phones-only
+	fi
 }
 
 remove() { remove_phones_only; }

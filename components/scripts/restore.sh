@@ -7,6 +7,7 @@
 . include/graphical_interface.sh
 . include/services.sh
 . include/nft.sh
+. include/wireguard.sh
 . include/phones_only.sh
 . include/sshd.sh
 

@@ -1,13 +1,16 @@
-# survey.sh USER [facts|space]: prints the phone's facts and state as name=value lines, or only the facts. It changes
+# survey.sh USER [facts|space|links]: prints the phone's facts and state as name=value lines, or only the facts. With
+# `links`, it also tries WireGuard's links, which takes seconds if a phone is off. It changes
 # nothing and never fails: it leaves out what it cannot read. Only root can read the firewall.
 # SECONDS_FOR_ONE, in a line before this text, limits how long Docker and NetworkManager may take.
 # shellcheck shell=sh
 . include/charger.sh
 . include/engine_files.sh
+. include/wireguard.sh
 
 SECONDS_FOR_ONE=${SECONDS_FOR_ONE:-8}
 # A manager that was removed while it ran asks the others for 20 s before it answers.
 REMOVED_MANAGER_SECONDS=25
+LINK_SECONDS=3
 
 # first_line FILE
 first_line() {
@@ -177,6 +180,19 @@ firewall() {
 	printf 'containers_get_out=%s\n' "$(yes_or_no containers_get_out)"
 }
 
+wireguard() {
+	local switched
+	[ -r "$WG_LINKS" ] || return 0
+	printf 'plain_links=%s\n' "$(awk '$3 != "encrypted" { print $1 }' "$WG_LINKS" | xargs)"
+	switched=$(awk '$3 != "plain" { print $1 }' "$WG_LINKS" | xargs)
+	if wg_is_up; then
+		# shellcheck disable=SC2086 # a list of addresses
+		printf 'broken_links=%s\n' "$(broken_links "$LINK_SECONDS" $switched | xargs)"
+	else
+		printf 'broken_links=%s\n' "$switched"
+	fi
+}
+
 # The MB that are used on Docker's disk besides the reserve, and those of each container's logs.
 space() {
 	cd "$(docker info --format '{{.DockerRootDir}}')/containers" || exit
@@ -216,6 +232,9 @@ main() {
 	ip -o -4 address show 2>/dev/null | awk -F '[ /]+' '{ all = all " " $4 } END { print "addresses=" all }'
 	wifi
 	firewall
+	if [ "${2-}" = links ]; then
+		wireguard
+	fi
 	tail -q -n 100 "$CLOUDLET_DIR/repairs" /run/cloudlet-watchdog.unreached /run/cloudlet-watchdog.unproven 2>/dev/null || true
 	cat "$CLOUDLET_DIR/packages/state" "$CLOUDLET_DIR/packages/release" 2>/dev/null || true
 	# Docker moves a new link at once, so only a link that was there during the whole survey is left over.

@@ -50,6 +50,7 @@ MODULES: Final = {
     "phones.condition": "components.phones.condition",
     "phones.contact": "components.phones.contact",
     "phones.docker_config": "components.phones.docker_config",
+    "phones.encryption.resource": "components.phones.encryption.resource",
     "phones.facts": "components.phones.facts",
     "phones.graphical_interface": "components.phones.graphical_interface",
     "phones.open_ports": "components.phones.open_ports",

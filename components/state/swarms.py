@@ -34,6 +34,7 @@ class DeployedMember(Record):
 
     login = Always[Props]("inputs.phone")
     address = Maybe[str]("inputs.address")
+    swarm_id = Maybe[str]("inputs.swarm_id")
     role = Maybe[str]("inputs.role")
     labels = Maybe[dict[str, str]]("inputs.labels")
     availability = Maybe[str]("inputs.availability")

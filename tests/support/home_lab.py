@@ -51,8 +51,8 @@ def warned(lab):
     return "\n".join(lab.warnings)
 
 
-def on_phones(lab, noun):
-    """Each phone's inputs for a type of resource; empty if it has no such resource."""
+def inputs_of(lab, noun):
+    """The inputs of each resource of a type."""
 
     def program():
         phones = {name: Phone(name, args) for name, args in lab.phones.items()}
@@ -60,5 +60,10 @@ def on_phones(lab, noun):
         for spec in lab.stacks.values():
             swarm.stacks.add(spec)
 
-    made = {it.inputs["phone"]["name"]: it.inputs for it in run(program)[0].of(noun)}
+    return [resource.inputs for resource in run(program)[0].of(noun)]
+
+
+def on_phones(lab, noun):
+    """Each phone's inputs for a type of resource; empty if it has no such resource."""
+    made = {inputs["phone"]["name"]: inputs for inputs in inputs_of(lab, noun)}
     return [made.get(name, {}) for name in lab.phones]

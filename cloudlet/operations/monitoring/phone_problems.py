@@ -1,6 +1,7 @@
 """Finds the problems of phones and swarm nodes, for `status`. Does no I/O."""
 
-from collections.abc import Collection, Iterator, Mapping
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
 from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.problems import Problem
@@ -53,6 +54,7 @@ def problems(
         yield Problem(kind="address-changed", subject="", message=addresses.advice(moved))
         return
     yield from _changed_addresses(configured, cluster)
+    yield from _links(configured, cluster)
     if cluster.no_nodes:
         yield Problem(kind="no-manager", subject="", message=cluster.no_nodes)
         return
@@ -93,6 +95,41 @@ def _changed_addresses(configured: Mapping[str, str], cluster: ClusterStatus) ->
             )
             text = f"Swarm advertises {name} at {lost}, which the phone no longer has; {remedy}"
             yield Problem(kind="address-changed", subject=name, message=text)
+
+
+def _links(configured: Mapping[str, str], cluster: ClusterStatus) -> Iterator[Problem]:
+    """Yields the links among answering phones that are broken or unencrypted. A phone with many
+    such links is named once, with the other ends."""
+    at = {configured[name]: name for name in cluster.surveys}
+
+    def pairs(addresses: Callable[[Survey], Sequence[str]]) -> set[frozenset[str]]:
+        return {
+            frozenset((name, at[address]))
+            for name, seen in cluster.surveys.items()
+            for address in addresses(seen)
+            if address in at
+        }
+
+    broken = pairs(lambda seen: seen.broken_links)
+    for name, others in _by_phone(broken):
+        text = (
+            f"{name}: its WireGuard link to {others} does not work, so their containers do not "
+            f"reach each other; run `{hint('refresh up')}`"
+        )
+        yield Problem(kind="link-broken", subject=name, message=text)
+    for name, others in _by_phone(pairs(lambda seen: seen.plain_links) - broken):
+        text = f"{name}: its link to {others} is not encrypted yet; `{hint('up')}` encrypts it"
+        yield Problem(kind="link-plain", subject=name, message=text)
+
+
+def _by_phone(pairs: set[frozenset[str]]) -> Iterator[tuple[str, str]]:
+    """Yields the phone with the most of these links and their other ends, until none is left."""
+    while pairs:
+        counts = Counter(name for pair in pairs for name in pair)
+        name = max(sorted(counts), key=counts.__getitem__)
+        own = {pair for pair in pairs if name in pair}
+        yield name, ", ".join(sorted(other for pair in own for other in pair - {name}))
+        pairs = pairs - own
 
 
 def _of_member(phone: PhoneConfig, seen: Survey | PhoneError, node: SwarmNode | None) -> str:

@@ -64,7 +64,9 @@ def collect(
     """Fetches each phone's status report and each manager's node list, in parallel. The timeout is
     ``seconds``, but a phone that has accepted the connection gets ``slow`` seconds to report."""
     jobs: dict[tuple[str, str], Callable[[], Survey | list[SwarmNode]]] = {
-        ("phone", host.name): partial(survey, host, query_timeout=DOCKER_TIMEOUT_SECONDS)
+        ("phone", host.name): partial(
+            survey, host, query_timeout=DOCKER_TIMEOUT_SECONDS, with_links=True
+        )
         for host in hosts
     }
     jobs |= {("list", host.name): partial(list_nodes_from, host, seconds) for host in managers}

@@ -47,7 +47,7 @@ def settings(steps: Sequence[PreviewStep], *, phones_change: bool) -> Iterator[I
         resources = [step for step in steps if step.type == type_]
         if not any(resource.action for resource in resources):
             continue
-        if type_ == "PhonesOnly" and whole_lab:
+        if type_ in ("PhonesOnly", "Encryption") and whole_lab:
             continue
         if item := _setting(type_, resources, phones_change=phones_change):
             yield item
@@ -194,6 +194,13 @@ def _firewall(props: Props) -> Props:
     return {"Swarm's ports and the registry admit": ["the lab's phones", *props.get("others", ())]}
 
 
+def _encryption(props: Props) -> Props:
+    return {
+        "WireGuard encrypts the traffic among": "the lab's phones",
+        "traffic stays unencrypted with": props.get("others") or None,
+    }
+
+
 def _failover(props: Props) -> Props:
     stacks = section(props, "stacks")
     return {f"size of {name}": f"{stacks[name]['megabytes']}M" for name in sorted(stacks)}
@@ -203,6 +210,7 @@ def _failover(props: Props) -> Props:
 _SETTINGS: Final[Mapping[str, tuple[str, Callable[[Props], Props]]]] = {
     "SwarmInit": ("swarm", _swarm),
     "PhonesOnly": ("firewall", _firewall),
+    "Encryption": ("encryption", _encryption),
     "Registry": ("registry", _registry),
     "Copies": ("backup", _backup),
     "Failover": ("failover", _failover),

@@ -87,6 +87,7 @@ def _parts(
         SharedPart(STORAGE, of(*_OF_STORAGE), {*_of_storage(steps, items, named)}),
         SharedPart(HOSTNAMES, [*of("ProxySite", "Acme", "FloatingAddress"), *of_proxy], names),
         SharedPart("the phones' open ports", of("OpenPorts"), on_host | names),
+        _encryption(of("Encryption"), items, on_host | names),
         SharedPart("the scheduler for jobs", of("Scheduler"), scheduled),
         _programs(steps, items, edited(bool) | names),
     ]
@@ -162,6 +163,17 @@ def _of_stops(steps: Sequence[PreviewStep], named: Collection[str]) -> Iterator[
             old, new = (OWNER_STOPPED_LABEL in _labels(side) for side in (step.old, step.new))
             if old != new:
                 yield stack_of(step)
+
+
+def _encryption(
+    steps: Sequence[PreviewStep], items: Sequence[Item], edited: set[str]
+) -> SharedPart:
+    """Only the proxy's ports concern a stack, but the resource applies all its inputs at once."""
+    steps = [step for step in steps if step.old and step.new and _differing(step, "proxied_ports")]
+    editors = {*edited, *_settings(items, "encryption", "registry")}
+    if any(_differing(step, "addresses") for step in steps):
+        editors |= {item.name for item in items if item.kind is ItemKind.PHONE}
+    return SharedPart("the phones' encryption", steps, editors)
 
 
 def _programs(steps: Sequence[PreviewStep], items: Sequence[Item], edited: set[str]) -> SharedPart:

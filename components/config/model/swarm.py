@@ -41,3 +41,8 @@ class WrittenSwarm(Written):
         description="addresses and networks that reach Swarm's ports and the registry, besides the "
         "lab's phones. With 0.0.0.0/0, cloudlet installs no rules for these ports",
     )
+    encrypt: bool = Field(
+        default=True,
+        description="whether WireGuard encrypts the overlay networks, the routing mesh and the "
+        "registry's traffic between the phones",
+    )

@@ -2,6 +2,7 @@
 # network's load balancer. It has the same bridge as the phone's tasks, and is also there while the tasks fail. Each
 # printed line begins with the first ten characters of its network's id.
 # shellcheck shell=sh
+. include/wireguard.sh
 
 PINGS=3
 # The cheap probe runs all day, so one answer from so many neighbours in a network is enough.
@@ -84,10 +85,10 @@ each_overlay() {
 	wait
 }
 
-# answers NAMESPACE ADDRESS. An empty NAMESPACE is the phone's own. A task's kernel answers a ping, whatever its program does.
+# answers NAMESPACE ADDRESS [INTERFACE]. An empty NAMESPACE is the phone's own. A task's kernel answers a ping, whatever its program does.
 answers() {
 	local pings=0
-	until ${1:+busybox nsenter "-n$1"} busybox ping -c 1 -W $((1 + extra_seconds)) "$2" >/dev/null; do
+	until ${1:+busybox nsenter "-n$1"} busybox ping -c 1 -W $((1 + extra_seconds)) ${3:+-I "$3"} "$2" >/dev/null; do
 		pings=$((pings + 1))
 		[ "$pings" -lt "$PINGS" ] || return 1
 	done
@@ -102,17 +103,21 @@ look_up() {
 	esac
 }
 
-# unreachable FIRST [LAST]: prints those of $peers that do not answer on the wifi. It tries only these places of the list.
-# Call it in a subshell, too.
+# unreachable FIRST [LAST]: prints those of $peers that do not answer on the wifi, or through WireGuard if the overlays use
+# it. It tries only these places of the list. Call it in a subshell, too.
 unreachable() {
 	local place=0
-	local peer
+	local peer interface
 	for peer in $peers; do
 		place=$((place + 1))
 		if [ "$place" -lt "$1" ] || [ "$place" -gt "${2:-$place}" ]; then
 			continue
 		fi
-		if ! answers '' "$peer" 2>/dev/null; then
+		interface=''
+		if sends_encrypted "$peer"; then
+			interface=$WG_INTERFACE
+		fi
+		if ! answers '' "$peer" "$interface" 2>/dev/null; then
 			echo "$peer"
 		fi &
 	done

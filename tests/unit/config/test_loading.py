@@ -101,6 +101,7 @@ def test_defaults_are_filled_in(root: Path) -> None:
         "heartbeat": "5s",
         "data_path_port": 4789,
         "admit": [],
+        "encrypt": True,
     }
     assert lab.warnings == ()
 

@@ -10,7 +10,7 @@ from components.phones.phones_only import PhonesOnlyProvider
 from components.phones.scheduler import SchedulerProvider
 from components.remote.ssh import PhoneError
 
-PROPS = {"phone": {"name": "phone-1"}}
+PROPS = {"phone": {"name": "phone-1"}, "address": "10.0.0.1"}
 
 
 @pytest.mark.parametrize("installer", [AcmeProvider, PhonesOnlyProvider, SchedulerProvider])

@@ -175,6 +175,7 @@ CHANGES = {
     "swarm.certificateExpiry": Change("99h", "swarm-init"),
     "swarm.heartbeat": Change("9s", "swarm-init"),
     "swarm.dataPathPort": Change(7789, "swarm-init a-network a-condition a-phones-only"),
+    "swarm.encrypt": Change(False, "a-phones-only"),
     "swarm.admit": Change(["10.0.0.20"], "a-phones-only"),
     "tokenEpoch": Change(1, "swarm-init"),
     "cleanup": Change(["images"], "a-contact"),

@@ -2,6 +2,8 @@
 
 from tests.support.fake_phone import ADDRESS, NETWORK
 
+FROM_PHONES = 'iifname { "wlan0", "cloudlet-wg" }'
+
 
 def call(phone, action, ports="8123/tcp 5000-5010/udp", name="phone-2"):
     return phone.succeeds("open_ports.sh", action, name, ADDRESS, ports, "8384", "192.168.8.11")
@@ -15,8 +17,8 @@ def test_ports_open_to_the_labs_network_only_and_close_again(phone):
     phone.with_firewall()
     before = rules(phone)
     call(phone, "serve")
-    assert f'iifname "wlan0" ip saddr {ADDRESS}/24 udp dport 5000-5010 accept' in rules(phone)
-    assert 'iifname "wlan0" ip saddr { 192.168.8.11 } tcp dport { 8384 } accept' in rules(phone)
+    assert f"{FROM_PHONES} ip saddr {ADDRESS}/24 udp dport 5000-5010 accept" in rules(phone)
+    assert f"{FROM_PHONES} ip saddr {{ 192.168.8.11 }} tcp dport {{ 8384 }} accept" in rules(phone)
     call(phone, "serve", "22000/tcp")
     assert "8123" not in rules(phone)
     call(phone, "remove")

@@ -4,16 +4,18 @@ import pytest
 
 NFT = """case $* in
 "-f -") cat >"$STATE/rules"; [ ! -e "$STATE/old_kernel" ] ;;
+"-c -f -") cat >/dev/null ;;
 list*) cat "$STATE/rules" ;;
 delete*) rm "$STATE/rules" ;;
 esac
 """
+KEY = "var/lib/cloudlet/wireguard/private-key"
 FILE = "etc/nftables.d/59_cloudlet-phones.nft"
 
 
-def call(phone, action, name="phone-2", registry=("5080, 5082", "5081")):
+def call(phone, action, name="phone-2", registry=("5080, 5082", "5081"), wireguard="unneeded"):
     phones = "192.168.8.11/32, 192.168.8.12/32"
-    arguments = (action, name, "192.168.8.12", phones, phones, "4789", *registry)
+    arguments = (action, name, "192.168.8.12", phones, phones, "4789", *registry, wireguard)
     return phone.run("phones_only.sh", *arguments, settings={"KEEP_RULES": "sleep 1"})
 
 
@@ -83,9 +85,51 @@ def test_admitting_everybody_removes_the_rules_and_needs_no_nftables(phone):
     before = phone.files()
     call(phone, "serve")
     (phone.state / "old_kernel").touch()
-    arguments = ("phone-2", "192.168.8.12", "192.168.8.12/32", "0.0.0.0/0", "4789", "", "")
+    arguments = (
+        "phone-2",
+        "192.168.8.12",
+        "192.168.8.12/32",
+        "0.0.0.0/0",
+        "4789",
+        "",
+        "",
+        "unneeded",
+    )
     for action in ("serve", "state"):
         assert phone.succeeds("phones_only.sh", action, *arguments) == ""
     (phone.state / "old_kernel").unlink()
     assert phone.files() == before
     assert not (phone.state / "rules").exists()
+
+
+def without_wireguard(phone):
+    phone.with_few_programs()
+    phone.program("ip", 'case $* in *"type wireguard") exit 2 ;; esac\n')
+
+
+def test_a_kernel_without_wireguard_is_named_with_the_setting_before_anything_changes(phone):
+    without_wireguard(phone)
+    before = phone.files()
+    refused = call(phone, "serve", wireguard="needed")
+    assert "CONFIG_WIREGUARD" in refused.stderr
+    assert "write cloudlet:swarm: {encrypt: false}" in refused.stderr
+    assert phone.files() == before
+
+
+@pytest.mark.parametrize("wireguard", ["unneeded", "off"])
+def test_one_phone_or_a_lab_without_encryption_needs_no_wireguard(phone, wireguard):
+    without_wireguard(phone)
+    assert call(phone, "serve", wireguard=wireguard).returncode == 0
+
+
+@pytest.mark.parametrize(("wireguard", "stays"), [("unneeded", True), ("off", False)])
+def test_only_turning_encryption_off_removes_the_key(phone, wireguard, stays):
+    phone.write(KEY, "secret")
+    call(phone, "serve", wireguard=wireguard)
+    assert (phone.root / KEY).exists() == stays
+
+
+def test_down_removes_the_key(phone):
+    phone.write(KEY, "secret")
+    call(phone, "remove")
+    assert not (phone.root / KEY).exists()

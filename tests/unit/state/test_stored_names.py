@@ -45,6 +45,7 @@ PROVIDERS = {
     ("membership", "MembershipProvider"): "Membership",
     ("proxy_site", "ProxySiteProvider"): "ProxySite",
     ("phones.open_ports", "OpenPortsProvider"): "OpenPorts",
+    ("phones.encryption.resource", "EncryptionProvider"): "Encryption",
     ("phones.phones_only", "PhonesOnlyProvider"): "PhonesOnly",
     ("phones.scheduler", "SchedulerProvider"): "Scheduler",
     ("phones.graphical_interface", "GraphicalInterfaceProvider"): "GraphicalInterface",

@@ -186,7 +186,7 @@ def test_a_lab_of_the_first_release_moves_in_with_the_same_plan(
         assert added == {
             *("phone-1-programs", "phone-2-programs", "phone-1-phones-only", "phone-2-phones-only"),
             *("portainer-agent-drain", "portainer-portainer-drain", "portainer-image-cleanup"),
-            *("images", "swarm-end", "volumes", "volume-labels"),
+            *("images", "swarm-encryption", "swarm-end", "volumes", "volume-labels"),
         }
         assert set(moved.values()) <= {"create", "update", "delete"}
         assert [urn for urn in moved if "docker:index" in urn] == []

@@ -27,6 +27,7 @@ LOOKED_UP = ("cloudlet:Scale::", "cloudlet:Image::", "cloudlet:KeptNetwork::")
 NEWER_STEPS = (
     "-programs",
     "-phones-only",
+    "::swarm-encryption",
     "::swarm-end",
     "::images",
     "-locked-images",

@@ -2,11 +2,12 @@
 
 import subprocess
 import time
+from functools import partial
 from itertools import groupby
 
 import pytest
 
-from tests.support.lab import virtual_pair
+from tests.support.lab import virtual_pair, wiretap
 from tests.support.lab.harness import LOOPBACK, Lab, wait_for
 from tests.support.lab.https import make_authority
 from tests.support.lab.shared_lab import change_settings
@@ -142,6 +143,22 @@ def test_a_name_leads_with_https_to_a_task_on_the_other_phone(lab):
     assert soon(lambda: curl(*visit, "https://page.school.internal") == web)
 
 
+def fetch_large_reply():
+    """The request enters the mesh at phone-2, goes to nginx on phone-1, and back to phone-2."""
+    in_web = "docker exec $(docker ps -qf name=app_web)"
+    on("phone-2", f"{in_web} sh -c 'yes eavesdrop | head -c 500000 >/tmp/large'")
+    assert through_nginx("vip/large", "phone-2").count("eavesdrop") == 50_000
+
+
+@pytest.mark.promise("encryption")
+def test_the_kernels_wireguard_hides_a_large_reply_through_the_mesh(lab):
+    assert "wireguard" in on("phone-1", "ip -details link show cloudlet-wg")
+    with wiretap.listening(partial(on, "phone-1"), map(virtual_pair.address, PHONES)) as heard:
+        fetch_large_reply()
+    assert len(heard) > 1_000_000
+    assert b"eavesdrop" not in heard
+
+
 @pytest.mark.promise("mesh")
 def test_a_phone_without_wget_and_curl_exchanges_names(lab):
     on("phone-2", "! command -v wget && ! command -v curl")
@@ -246,6 +263,7 @@ def test_after_a_reboot_a_member_has_ip_vs_before_docker_and_the_mesh_answers(la
     assert float(loaded) < int(started) / 1e6
     assert soon(lambda: all(through_nginx("vip", phone) for phone in PHONES))
     assert soon(all_services_run)
+    fetch_large_reply()
     lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
 

@@ -10,6 +10,7 @@ from functools import partial
 import pytest
 
 from tests.support.lab import default_lab, stranger
+from tests.support.lab.daily_stack import problems
 from tests.support.lab.harness import Lab, own_configuration, wait_for
 from tests.support.lab.phones import switch
 from tests.support.lab.shared_lab import change_settings
@@ -140,7 +141,7 @@ def test_lost_rules_come_back_without_up(lab, neighbour):
     agents_reach_each_other(lab, "phone-1", "phone-2")
 
 
-def test_a_phone_that_was_off_works_with_a_new_phone_before_the_next_up(lab, neighbour):
+def test_a_phone_that_was_off_works_with_a_new_phone_after_the_next_up(lab, neighbour):
     switch_off(lab, "phone-2")
     phones = lab.value("phones")
     change_settings(lab, phones=phones | {"phone-3": {"address": THIRD, "role": "worker"}})
@@ -148,9 +149,11 @@ def test_a_phone_that_was_off_works_with_a_new_phone_before_the_next_up(lab, nei
     agents_reach_each_other(lab, "phone-1", "phone-3")
     lab.lab("start", "phone-2").ok()
     assert wait_for(lambda: lab.on("phone-2", "docker ps -qf name=portainer_agent; true"), 120)
-    agents_reach_each_other(lab, "phone-1", "phone-2", "phone-3")
     assert neighbour.tcp(SECOND, SWARM_AND_REGISTRY) == []
+    # It lacks the new phone's key.
+    assert ("link-broken", "phone-2") in problems(lab)
     lab.up().ok()
+    agents_reach_each_other(lab, "phone-1", "phone-2", "phone-3")
     lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
 

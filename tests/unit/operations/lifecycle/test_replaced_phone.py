@@ -39,6 +39,7 @@ ON_ALL_PHONES = {
     # It gives its phone the host keys of the others.
     "Copies": {"phone": HOSTS["phone-2"], "phones": list(PHONES)},
     "BackupPasswords": {"phones": HOSTS, "password": "secret"},
+    "Encryption": {"phones": [*HOSTS.values()], "others": []},
     "Failover": {"phones": HOSTS},
     "Standby": {"phones": HOSTS},
     "SentImages": {"phones": [*HOSTS.values()], "images": []},

@@ -15,6 +15,8 @@ ELSEWHERE = {
     "deployment-unfinished": "lifecycle/following/test_following.py",
     "disk-full": "phones/shared_phones/test_hogs.py",
     "data-unnamed": "catalogue/shared_apps/test_folders.py",
+    "link-broken": "swarm/encryption/test_encryption.py",
+    "link-plain": "swarm/encryption/test_encryption.py",
     "majority-lost": "swarm/shared_members/test_lost_quorum.py",
     "name-lost": "monitoring/shared_monitoring/test_advice_for_phones.py",
     "data-behind": "backup/lost_laptop/test_newer_nas.py",

@@ -324,3 +324,35 @@ def test_status_waits_for_an_election_only_if_one_can_follow(monkeypatch, clock,
     phones = {it: UnreachableError("off") if it in names[:off] else seen(it) for it in names}
     cluster = ClusterStatus(phones=phones, nodes=None, no_nodes="no leader")
     assert status.await_new_leader(cluster, [SimpleNamespace(name=it) for it in names]) is waits
+
+
+def link_problems(**answers):
+    """Each phone has the address 10.0.0.N."""
+    phones = {name: replace(phone(name), address=f"10.0.0.{name[-1]}") for name in answers}
+    cluster = ClusterStatus(phones=answers, nodes=None, no_nodes="no manager answers")
+    return {
+        (found.kind, found.subject): found.message
+        for found in problems(phones, cluster)
+        if found.kind.startswith("link-")
+    }
+
+
+def test_a_phone_whose_links_are_broken_is_named_once_with_the_other_ends():
+    found = link_problems(
+        p1=seen("p1", broken_links=("10.0.0.3",)),
+        p2=seen("p2", broken_links=("10.0.0.3",)),
+        p3=seen("p3", broken_links=("10.0.0.1", "10.0.0.2")),
+    )
+    assert [*found] == [("link-broken", "p3")]
+    assert "link to p1, p2 does not work" in found["link-broken", "p3"]
+
+
+def test_a_link_that_is_not_encrypted_yet_is_named():
+    found = link_problems(p1=seen("p1", plain_links=("10.0.0.2",)), p2=seen("p2"))
+    assert [*found] == [("link-plain", "p1")]
+
+
+def test_the_link_to_a_phone_that_is_off_or_has_left_is_no_further_problem():
+    links = ("10.0.0.2", "10.0.0.9")
+    first = seen("p1", broken_links=links, plain_links=links)
+    assert link_problems(p1=first, p2=UnreachableError("p2 is off")) == {}

@@ -1,0 +1,1 @@
+"""Encrypts the traffic between the phones with WireGuard."""
