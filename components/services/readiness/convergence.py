@@ -72,7 +72,7 @@ class Progress:
     - ``stop_message`` is set if Swarm has paused the update (``is_paused``), or rolls it back.
     - ``watched_seconds`` is the extra time for which cloudlet watches the tasks: the update's
       ``monitor`` period if only a phone that is down, or a task that never starts, keeps the
-      update from completing, or else 0.
+      update from completing, or else 0. ``is_stalled``: such a task may keep it from other phones.
     """
 
     running: int
@@ -92,6 +92,7 @@ class Progress:
     )
     placed: frozenset[tuple[str, str]] = field(default=frozenset(), compare=False)
     watched_seconds: float = 0.0
+    is_stalled: bool = False
     failed: Mapping[str, str] = frozendict()
     given_up: bool = False
     lost: bool = False
@@ -174,7 +175,8 @@ def assess(
     if state == "paused" and _ends_as_intended(spec, newest, ended=ended, desired=desired):
         # Swarm pauses an update if its tasks end early, even if they should end.
         state = "completed"
-    is_blocked = state == "updating" and (waits_for_down_nodes or _waits_for_twin(spec, tasks))
+    has_twin = state == "updating" and _waits_for_twin(spec, tasks)
+    is_blocked = has_twin or (state == "updating" and waits_for_down_nodes)
 
     return Progress(
         running=_count_running(current, idle=ended + resting, desired=desired),
@@ -192,6 +194,7 @@ def assess(
         placed=frozenset((task["ID"], node) for task in newest if (node := task.get("NodeID"))),
         updating=state in ("updating", "rollback_started") and not is_blocked,
         watched_seconds=_watched_seconds(spec) if is_blocked else 0.0,
+        is_stalled=has_twin and len(_ids_in_state(current, "running")) == len(current) < desired,
         failed=_errors(service, tasks, rolled_back=state in _ROLLED_BACK),
         given_up=state in ("", "completed") and any(map(is_given_up, newest)),
         lost=state in ("", "completed") and any(is_lost(task, down) for task in newest),

@@ -25,6 +25,8 @@ JOB_TIMEOUT_SECONDS = 3600.0
 SCHEDULING_TIMEOUT_SECONDS = 45.0
 # The managers' leader allocates addresses and ports at once, or not at all.
 ALLOCATION_TIMEOUT_SECONDS = 20.0
+# After its delay, an update goes on to the next phone at once, or not at all.
+STALL_TIMEOUT_SECONDS = 20.0
 # The error of a task whose phone has waited in vain for its own address in the task's network.
 _PHONE_LACKS_ADDRESS = "ip addresses may be exhausted"
 # If the network has room, the address may only be late, so the next task gets its chance.
@@ -95,6 +97,8 @@ class RolloutState(Enum):
     """Swarm cannot give a task its addresses or its published ports."""
     NO_PHONE = auto()
     """Swarm cannot schedule a task on any phone."""
+    STALLED = auto()
+    """Swarm waits for a task that it never starts, and updates no further phone."""
     TIMED_OUT = auto()
 
 
@@ -108,6 +112,7 @@ FAILED = frozenset(
         RolloutState.KEEPS_FAILING,
         RolloutState.UNALLOCATED,
         RolloutState.NO_PHONE,
+        RolloutState.STALLED,
         RolloutState.TIMED_OUT,
     }
 )
@@ -131,6 +136,8 @@ class Goal:
     """How long a task may take to pass its health check."""
     monitor_seconds: float = 0.0
     """How long the compose file wants new tasks to be monitored."""
+    delay_seconds: float = 0.0
+    """How long Swarm waits between the updates of two tasks."""
     until_done: bool = False
     """The tasks must exit with 0, even if the service is not a job."""
     may_end: bool = False
@@ -217,6 +224,7 @@ class Verdict:
     unallocated_since: float | None = None
     no_phone_since: float | None = None
     no_check_program_since: float | None = None
+    stalled_since: float | None = None
 
 
 def judge(goal: Goal, before: Verdict, seen: RolloutSample) -> Verdict:
@@ -232,6 +240,7 @@ def judge(goal: Goal, before: Verdict, seen: RolloutSample) -> Verdict:
         unallocated_since=_since(before.unallocated_since, seen.at, holds=is_unallocated),
         no_phone_since=_since(before.no_phone_since, seen.at, holds=bool(seen.progress.waiting)),
         no_check_program_since=_since(before.no_check_program_since, seen.at, holds=lacks_program),
+        stalled_since=_since(before.stalled_since, seen.at, holds=seen.progress.is_stalled),
     )
     return replace(verdict, state=_final_state(goal, verdict, seen) or state)
 
@@ -260,6 +269,8 @@ def _final_state(goal: Goal, verdict: Verdict, seen: RolloutSample) -> RolloutSt
         return RolloutState.KEEPS_FAILING
     if lasted(verdict.no_phone_since) > SCHEDULING_TIMEOUT_SECONDS:
         return RolloutState.NO_PHONE
+    if lasted(verdict.stalled_since) > goal.delay_seconds + STALL_TIMEOUT_SECONDS:
+        return RolloutState.STALLED
     if seen.at > _deadline(goal, verdict, seen):
         return RolloutState.TIMED_OUT
     return None

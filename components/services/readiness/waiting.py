@@ -11,6 +11,7 @@ from functools import cached_property
 
 from components.base.errors import CloudletError
 from components.base.polling import STALLED_POLL_SECONDS, clock
+from components.compose.units import SECOND
 from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host, PhoneError
@@ -64,6 +65,7 @@ from .verdict import (
 )
 
 _FAILED_RUN = "its run has failed, and Swarm repeats it only after deploy.restart_policy.delay"
+_STALLED = "Swarm waits for a task that it never starts, and updates no further phone"
 # Tests shorten the timeout of a rollout with this.
 _TIMEOUT_VARIABLE = "CLOUDLET_ROLLOUT_TIMEOUT"
 _LISTEN_VARIABLE = "CLOUDLET_LISTEN_TIMEOUT"
@@ -94,6 +96,10 @@ class ServerCrashedError(ServiceFailedError):
 
 class UnallocatedError(ServiceFailedError):
     """Swarm cannot give a task its addresses or its published ports."""
+
+
+class StalledError(ServiceFailedError):
+    """Swarm's update waits forever, through no fault of the service. A new update ends that."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -204,13 +210,15 @@ def wait_converged(
         observer = _Observer(manager, name, work, startup, probe)
         has_stopped = update_state(observer.service) in STOPPED_UPDATE_STATES
         observer.ignores_update = ignores_earlier_update and has_stopped
+        policy = observer.service["Spec"].get("UpdateConfig") or {}
         goal = Goal(
             timeout_seconds=rollout_timeout(),
             health_seconds=max(start_seconds, healthy_after(observer.service)),
             monitor_seconds=first_start_seconds(observer.service),
+            delay_seconds=policy.get("Delay", 0) / SECOND,
             until_done=until_done,
             may_end=startup.may_end,
-            fails_at_first_crash=startup.rolls_back and not _tolerates_failures(observer.service),
+            fails_at_first_crash=startup.rolls_back and not policy.get("MaxFailureRatio"),
             listen_seconds=probe.timeouts.seconds,
             check_start_period=startup.check_start_period,
         )
@@ -245,11 +253,6 @@ def wait_restarted(
     wait_converged(manager, name, ignores_earlier_update=ignores_earlier_update, startup=startup)
 
 
-def _tolerates_failures(service: ServiceObject) -> bool:
-    config = service["Spec"].get("UpdateConfig") or {}
-    return bool(config.get("MaxFailureRatio"))
-
-
 def _wait(
     observer: _Observer, goal: Goal, echo: Callable[[str], None], status: StatusLine
 ) -> list[str]:
@@ -263,7 +266,9 @@ def _wait(
         seen = observer.observe(goal)
         if clock.now() - began >= STALLED_POLL_SECONDS:
             # Without a leader, Swarm has neither allocated nor scheduled a task.
-            verdict = replace(verdict, unallocated_since=None, no_phone_since=None)
+            verdict = replace(
+                verdict, unallocated_since=None, no_phone_since=None, stalled_since=None
+            )
         if is_overdue(goal, verdict, seen) and not was_overdue:
             was_overdue = True
             notice = (
@@ -309,6 +314,8 @@ def _failure(observer: _Observer, state: RolloutState, seen: RolloutSample) -> S
     started = replace(seen.progress, running=seen.progress.running - seen.listeners.awaited)
     if state is RolloutState.NOT_LISTENING:
         return _not_listening(observer, started, seen.listeners.problem)
+    if state is RolloutState.STALLED:
+        return StalledError(observer.failures.explain(replace(started, stop_message=_STALLED)))
     reason = observer.failures.explain(seen.progress if seen.progress.stop_message else started)
     reason += _describe_down_phones(observer.manager, seen.progress)
     if state is RolloutState.UNALLOCATED:

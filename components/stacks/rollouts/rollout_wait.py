@@ -43,7 +43,7 @@ from components.storage.updates import services as updated_services
 from components.storage.updates.trial import Trial
 from components.storage.volumes import renewal
 
-from . import remount, rollout_restarts
+from . import rollout_restarts, second_try
 from .rollout_props import RolloutInputs, RolloutOutputs
 
 
@@ -103,7 +103,7 @@ def wait_or_roll_back(
             echo=echo_once,
             show=show,
         )
-        remount.wait_with_retry(manager, props, wait, rolls_back=rolls_back)
+        second_try.wait_with_retry(manager, props, wait, rolls_back=rolls_back)
     except ServiceFailedError as error:
         lines = [str(error), pull_errors.explain(str(error), manager, name, props.get("login", ""))]
         lines.append(filled_folders.read_only_advice(props.get("storage", {}), str(error)))

@@ -1,4 +1,4 @@
-"""Docker sometimes fails to mount a task's secrets. `up` then tries once more."""
+"""Docker sometimes fails to mount a task's secrets, or stalls an update. `up` tries once more."""
 
 from copy import deepcopy
 
@@ -60,6 +60,30 @@ class Swarm(Manager):
         return super().request(method, path, query, body, headers)
 
 
+class StalledSwarm(Swarm):
+    """Has a global service on two phones. Its first ``stalls`` updates never reach the second one,
+    because Swarm waits for a twin task on the first."""
+
+    def __init__(self, stalls):
+        self.stalls = stalls
+        super().__init__([], is_new=False)
+
+    def _listed(self, _):
+        return [self.service | {"ServiceStatus": {"DesiredTasks": 2}}]
+
+    def post(self, path, body=None, **query):
+        super().post(path, body, **query)
+        service = self.service
+        self.wanted["Mode"] = service["Spec"]["Mode"] = {"Global": {}}
+        self.tasks = [swarm_answers.task(service, phone) for phone in (1, 2)]
+        if self.stalls and "rollback" not in query:
+            self.stalls -= 1
+            service["UpdateStatus"] = {"State": "updating"}
+            self.tasks[1]["Spec"] = service["PreviousSpec"]["TaskTemplate"]
+            twin = swarm_answers.task(service, 1, "pending", desired="shutdown")
+            self.tasks.append(twin | {"ID": "twin"})
+
+
 def roll_out(swarm, *, is_new):
     props = {"service": NAME, "spec": swarm.wanted, "start_seconds": 0, "takes_back": True}
     ports, handover = rollout_wait.VersionPorts(), ServiceHandover(swarm, NAME, None)
@@ -91,3 +115,32 @@ def test_no_other_failure_is_retried():
     with pytest.raises(PhoneError, match="non-zero exit"):
         roll_out(swarm, is_new=False)
     assert swarm.image == "web:1"
+
+
+@pytest.mark.parametrize("rolls_back", [False, True])
+def test_an_update_that_a_twin_task_has_stalled_reaches_all_phones(rolls_back):
+    swarm = StalledSwarm(1)
+    roll_out(swarm, is_new=not rolls_back)
+    assert [task["Spec"]["ContainerSpec"]["Image"] for task in swarm.tasks] == ["web:2"] * 2
+
+
+def test_after_a_second_stall_the_old_version_runs():
+    swarm = StalledSwarm(2)
+    with pytest.raises(
+        PhoneError, match=r"(?s)a task that it never starts.*old version runs again"
+    ):
+        roll_out(swarm, is_new=False)
+    assert swarm.image == "web:1"
+
+
+def test_the_delay_between_two_phones_is_no_stall(clock):
+    swarm, began = StalledSwarm(1), clock.now
+    swarm.service["Spec"]["UpdateConfig"] = {"Delay": 60 * 10**9}
+
+    def go_on():
+        if clock.now > began + 60:
+            swarm.tasks[1]["Spec"] = swarm.tasks[0]["Spec"]
+
+    clock.on_sleep = go_on
+    roll_out(swarm, is_new=False)
+    assert len(swarm.sent) == 1
