@@ -4,7 +4,7 @@ from copy import deepcopy
 from dataclasses import replace
 
 from components.images.versions.update_record import Stage, Update
-from components.services import jobs
+from components.services import holds, jobs
 from components.services.sending import wants_tasks
 from components.storage.unfinished.updates import Keep
 from components.storage.updates import interrupted, journal, plan, services, steps
@@ -60,7 +60,7 @@ def move_out_of_lock(app: RunningLab) -> Update | None:
     if (update := stack_lock.update) is None:
         return None
     if update.volumes:
-        lab = pending(app) or for_undo(app, update)
+        lab = pending(app) or _before_stop(for_undo(app, update))
         lab.record(update)
         if update.stage in (Stage.COPYING, Stage.RESTORING):
             lab.stop()
@@ -74,3 +74,12 @@ def move_out_of_lock(app: RunningLab) -> Update | None:
         stack_lock = stack_lock.rolled_back(app.spec, update)
     app.save(replace(stack_lock, update=None))
     return update
+
+
+def _before_stop(lab: SwarmLab) -> SwarmLab:
+    """Takes the update's own hold from the old specs. A rollback would leave them stopped."""
+    olds: dict[str, OldService] = {}
+    for name, old in lab.journal.services.items():
+        holds.end(old.spec, holds.Hold.UPDATE)
+        olds[name] = replace(old, is_serving=old.is_serving or name in lab.journal.update.serving)
+    return replace(lab, journal=replace(lab.journal, services=olds))

@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.updates import problems, undo, update, versions
+from cloudlet.operations.updates import journals, problems, undo, update, versions
 from cloudlet.operations.updates.keep import keep
 from cloudlet.operations.updates.versions import locked
 from cloudlet.operations.volumes import open_updates, update_copies
@@ -690,6 +690,14 @@ def test_an_update_that_an_older_release_left_can_be_undone(lab, stage):
     leave_in_lock_file(lab, stage)
     lab.command(undo.undo)
     assert (lab.state, lab.problems, lab.up(), lab.state) == (OLD, [], 0, OLD)
+
+
+@pytest.mark.parametrize("stage", [Stage.COPYING, Stage.RESTORING, Stage.RESTARTING])
+def test_the_rollback_of_an_older_releases_update_starts_the_old_version_itself(lab, stage):
+    leave_in_lock_file(lab, stage)
+    journals.move_out_of_lock(lab.application("x"))
+    open_updates.end(lab.deployed, ["x_data"], lab.said.append)
+    assert (lab.state, lab.stage("x")) == (OLD, None)
 
 
 @pytest.mark.parametrize(("stage", "result"), [*zip(UNFINISHED, [OLD, NEW, NEW, OLD], strict=True)])
