@@ -258,6 +258,13 @@ CASES = [
         (96, look(UNPLACED), RolloutState.NO_PHONE),
     ),
     case(
+        "an update may stall for 20 seconds beyond its delay",
+        (0, look(replace(NONE_RUNS, is_stalled=True)), RolloutState.STARTING),
+        (80, look(replace(NONE_RUNS, is_stalled=True)), RolloutState.STARTING),
+        (81, look(replace(NONE_RUNS, is_stalled=True)), RolloutState.STALLED),
+        goal=Goal(delay_seconds=60),
+    ),
+    case(
         "a service has five minutes, and the time of its health check",
         (360, look(NOT_HEALTHY), RolloutState.STARTING),
         (361, look(NOT_HEALTHY), RolloutState.TIMED_OUT),
