@@ -260,11 +260,12 @@ class Gates:
         absent = {*identities.docker_stacks(state).values()} - specs.keys()
         left = had_volumes - {name for name, spec in specs.items() if pinned_volumes(spec)}
         removed = {name for name in absent | left if name and not run_limit.current().waits(name)}
-        if removed and not self._swarm.stacks.may_lack_stacks:
-            mounted = {volume for spec in specs.values() for volume in pinned_volumes(spec)}
+        mounted = {volume for spec in specs.values() for volume in pinned_volumes(spec)}
+        unused = {volume for record in records for volume in record.homes or ()} - mounted
+        if (removed or unused) and not self._swarm.stacks.may_lack_stacks:
             data_check = await self._data_check
             try:
-                await in_thread(data_check.end_removed, removed, mounted)
+                await in_thread(data_check.end_removed, removed, mounted, unused)
             except CloudletError as error:
                 # A stack that needs the volumes is held back by its own check.
                 pulumi.warn(str(error))

@@ -726,7 +726,8 @@ class ImitatedLab:
         site = Site(hosts=self.hosts, manager=self._manager, echo=self._say, now=self.now)
         data_check = DataCheck(site, check, options, first)
         mounted = {volume for spec in self.specs.values() for volume in pinned_volumes(spec)}
-        data_check.end_removed(self._in_state - self.specs.keys(), mounted)
+        unused = self.stored["homes"].keys() - mounted
+        data_check.end_removed(self._in_state - self.specs.keys(), mounted, unused)
         for names in (first, [name for name in order.order if name not in first]):
             decisions = {name: self._admit(data_check, self.specs[name]) for name in names}
             refused = (self.specs[name] for name in names if decisions[name] is None)

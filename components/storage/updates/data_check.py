@@ -4,7 +4,7 @@ It first ends the update that an interrupted run has left, or lets this run cont
 """
 
 import os
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 from threading import Lock
 
@@ -140,12 +140,18 @@ class DataCheck:
         with self._mutex:
             return self._settle(stack, ()) is not None
 
-    def end_removed(self, stacks: Collection[str], mounted: Collection[str]) -> None:
+    def end_removed(self, stacks: Collection[str], mounted: Set[str], unused: Set[str]) -> None:
         """Ends the unfinished updates of stacks that this run removes. That of a volume which is
-        still ``mounted`` is never given up. Raises CloudletError."""
+        still ``mounted`` is never given up. An undo may have begun while its stack was not
+        deployed, so that only its ``unused`` volumes are known. Raises CloudletError."""
         with self._mutex:
-            for stack in sorted(self._journals().keys() & stacks):
-                if {*self._journals()[stack].update.volumes} & {*mounted}:
+            for stack, written in sorted(self._journals().items()):
+                is_declared = not written.needs.keys().isdisjoint(self._versions.declared)
+                if stack not in stacks and (
+                    is_declared or unused.isdisjoint(written.update.volumes)
+                ):
+                    continue
+                if not mounted.isdisjoint(written.update.volumes):
                     self._settle(stack, ())
                     continue
                 for name in {*interrupted.abandon(self._site, stack)} & {*self._versions.declared}:

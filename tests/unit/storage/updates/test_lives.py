@@ -20,6 +20,7 @@ RARE = (
     4102646,  # `update` meets an interrupted update of a tag that the files no longer have
     4105355,  # a service returns to the files after an update has kept newer data
     7301379,  # an undo follows a rename that is not deployed
+    11001940,  # the undo of a stack that is not deployed is killed, and the stack is removed
 )
 BATCHES = [
     *batched(QUICK, 10, strict=True),
