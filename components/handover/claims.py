@@ -1,6 +1,6 @@
 """Lists what a service holds alone, or takes from the others. Does no I/O."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Self, cast
 
@@ -8,7 +8,6 @@ from components.compose import Service, StackSpec
 from components.compose.identifiers import GUARD_PORTS
 from components.compose.storage import home_constraint
 from components.compose.translation.run_time import is_on_host
-from components.state.stacks import DeployedService
 
 # For a service in its phone's own network that declares no ports, or whose ports are secret.
 ANY_PORT = "any"
@@ -64,22 +63,23 @@ class Claims:
         )
 
     @classmethod
-    def from_spec(cls, rollout: DeployedService) -> Self:
-        """Reads a rollout that lacks the input ``claims``. Any of its values may be encrypted."""
-        spec: Mapping[str, Any] = rollout.spec or {}
+    def from_spec(
+        cls, spec: Mapping[str, Any], replicas: object = 1, networks: Collection[str] = ()
+    ) -> Self:
+        """Reads Docker's spec of a service. In the state, any of its values may be encrypted."""
         task = _part(spec, "TaskTemplate")
         ports = {*_published_ports(spec)}
-        if "host" in (rollout.networks or ()):
+        if "host" in networks:
             ports.add(ANY_PORT)
         constraints = _part(task, "Placement").get("Constraints", ())
         sources = (mount.get("Source") for mount in _part(task, "ContainerSpec").get("Mounts", ()))
         reservations = _part(_part(task, "Resources"), "Reservations")
-        replicas = max(_number(rollout.replicas), 1)
+        count = max(_number(replicas), 1)
         return cls(
             ports=frozenset(ports),
             volumes=frozenset(name for name in sources if home_constraint(name) in constraints),
-            memory=_number(reservations.get("MemoryBytes")) * replicas,
-            nano_cpus=_number(reservations.get("NanoCPUs")) * replicas,
+            memory=_number(reservations.get("MemoryBytes")) * count,
+            nano_cpus=_number(reservations.get("NanoCPUs")) * count,
         )
 
     def to_input(self) -> dict[str, Any]:

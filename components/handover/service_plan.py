@@ -78,10 +78,11 @@ class _Record:
 
     @property
     def deployed(self) -> Claims:
-        if self.rollout is None:
+        if (rollout := self.rollout) is None:
             return Claims()
-        stored = self.rollout.claims
-        return Claims.from_spec(self.rollout) if stored is None else Claims.from_input(stored)
+        if rollout.claims is None:
+            return Claims.from_spec(rollout.spec or {}, rollout.replicas, rollout.networks or ())
+        return Claims.from_input(rollout.claims)
 
     @property
     def attempted(self) -> Claims:
@@ -147,6 +148,12 @@ def plan(
         stopped={name: names for name, names in stopped.items() if names},
         known=frozenset(records),
     )
+
+
+def taken_back(saved: Saved, present: Mapping[str, Claims]) -> dict[str, Claims]:
+    """Returns the part of the services' ``present`` claims that their last rollouts gave up."""
+    records = {name: record for name, record in _records(saved).items() if record.rollout}
+    return {name: present[name] - records[name].deployed for name in present if name in records}
 
 
 def converted(saved: Saved, is_compose: Mapping[str, bool]) -> set[str]:

@@ -17,7 +17,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.run import shared
-from components.services import held_spec, resuming
+from components.services import held_spec
 from components.services.readiness.convergence import Progress
 from components.services.readiness.ports import ContainerPort
 from components.services.readiness.waiting import progress_of
@@ -169,13 +169,6 @@ class ServiceHandover:
             self._run.sent[service] = set()
         # Outside of the lock, because two services may be each other's predecessor.
         self._note_sent()
-
-    def send(self, send_spec: Callable[[], None]) -> None:
-        """Calls ``send_spec``, and waits for the ports that a predecessor has just given up."""
-        if self._is_expected:
-            resuming.with_free_ports(send_spec)
-        else:
-            send_spec()
 
     @contextmanager
     def undone_on_failure(self, *, is_wanted: bool) -> Generator[None]:

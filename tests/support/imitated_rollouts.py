@@ -15,7 +15,7 @@ from components.base.polling import clock
 from components.compose.model import services_by_name
 from components.compose.storage import home_constraint
 from components.dynamic.props import PREVIEW
-from components.handover import predecessors, service_plan, services, unfinished
+from components.handover import after_rollback, predecessors, service_plan, services, unfinished
 from components.handover.claims import Claims
 from components.remote import host_cache, parallel
 from components.remote.engine_api import EngineError
@@ -68,6 +68,7 @@ class LabWithRollouts(ImitatedLab):
         for owner, name, imitation in [
             (clock, "sleep", self._sleep),
             (clock, "now", lambda: self._slept),
+            (after_rollback, "_saved", lambda _: self._saved),
             (rollout, "_site", lambda _: self._site),
             (components.dynamic, "echo", self._say),
             (rollout_wait, "wait_converged", lambda *it, **_: self._converge(*it[:2])),
@@ -93,7 +94,8 @@ class LabWithRollouts(ImitatedLab):
     def _deploy(self, check, options):
         declared = services_by_name(self.specs)
         self._claims = {name: Claims.of_service(it, spec) for name, (spec, it) in declared.items()}
-        plan = service_plan.plan([*self.state.values()], self._claims)
+        self._saved = [*self.state.values()]
+        plan = service_plan.plan(self._saved, self._claims)
         self._plans = SimpleNamespace(
             services=plan,
             specs=self.specs,

@@ -30,7 +30,7 @@ from components.dynamic import (
 from components.dynamic.memo import cached
 from components.dynamic.props import DRIFT, PREVIEW, UNSETTLED
 from components.dynamic.recording import ServiceImage
-from components.handover import unfinished
+from components.handover import after_rollback, unfinished
 from components.handover.name_plan import becomes_job
 from components.handover.service_plan import CLAIMS
 from components.handover.services import ServiceHandover
@@ -43,7 +43,7 @@ from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import inspect_service, manager_of
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
-from components.services import carriers, leftovers, overlap, stopping
+from components.services import carriers, leftovers, overlap, resuming, stopping
 from components.services.readiness import allocation, filled_folders
 from components.services.readiness.convergence import is_kept_ended, without_recovered_failures
 from components.services.readiness.explanation import explain
@@ -332,11 +332,13 @@ def _deploying(props: RolloutInputs) -> Generator[tuple[Engine, ServiceHandover,
     """Waits for the service's image and files, and only then stops its stack or predecessors."""
     _await_image(props)
     with manager_of(props) as manager, renewal.resuming_users(manager, props["spec"]):
-        filled_folders.await_releases(manager, whole_numbers(props["spec"]))
+        spec = whole_numbers(props["spec"])
+        filled_folders.await_releases(manager, spec)
         name, site = props["service"], partial(_site, props)
-        volumes = [mount.get("Source", "") for mount in mounts_of(props["spec"])]
-        handover = ServiceHandover(manager, name, props.get(HANDOVER))
-        if planned := props.get(HANDOVER):
+        volumes = [mount.get("Source", "") for mount in mounts_of(spec)]
+        planned = after_rollback.with_undone(manager, props["swarm_id"], spec, props.get(HANDOVER))
+        handover = ServiceHandover(manager, name, planned)
+        if planned:
             # With `--target`, Pulumi may check no `Compatibility`.
             unfinished.watch(props, planned.get("stops", ()))
         with (
@@ -441,7 +443,7 @@ def _send(
         spec = overlap.with_order(manager, spec, running["Spec"], echo_once, restarts=restarts)
     spec = image_changes.recorded(spec, running["Spec"], lab_lock.run_time())
     login = props.get("login", "")
-    handover.send(
+    resuming.with_free_ports(
         partial(update_service, manager, props["service"], spec, login, restarts=restarts)
     )
     return not handover.is_final

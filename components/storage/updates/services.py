@@ -4,13 +4,14 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from copy import deepcopy
 from functools import partial
 from graphlib import TopologicalSorter
+from itertools import product
 
 from components.base.polling import poll
 from components.compose.identifiers import OWNER_STOPPED_LABEL, ROLLED_BACK_LABEL
 from components.images.versions.image_lock import Locked
 from components.remote.engine_api import Engine
 from components.remote.swarm_api import inspect_service, update_spec
-from components.remote.swarm_objects import ServiceObject, ServiceSpec
+from components.remote.swarm_objects import PortSpec, ServiceObject, ServiceSpec
 from components.services import held_spec, holds, job_runs, jobs, resuming, stopping, task_history
 from components.services.activity import busy
 from components.services.holds import Hold
@@ -202,7 +203,7 @@ def _tcp_ports(old: OldService) -> frozenset[ContainerPort]:
     return frozenset(port for port in listened(old) or () if port.protocol == "tcp")
 
 
-def revert(manager: Engine, journal: Journal) -> None:
+def revert(manager: Engine, journal: Journal, echo: Callable[[str], None]) -> None:
     """Gives each service that the update has changed its old definition, and leaves it stopped. A
     label on it makes the next `up` send its spec, which Pulumi's state may count as deployed."""
     reverted: dict[str, ServiceSpec] = {}
@@ -214,11 +215,34 @@ def revert(manager: Engine, journal: Journal) -> None:
         elif stack_of(spec) == journal.stack and not is_idle(spec):
             reverted[name] = _withdrawn(spec)
     # Swarm refuses a port of the routing mesh even if a service without tasks has it.
+    others = [
+        one["Spec"] for one in manager.get("/services") if one["Spec"]["Name"] not in reverted
+    ]
+    for (name, spec), other in product(reverted.items(), others):
+        for port in _give_way(spec, other):
+            echo(f"{name} starts without its port {port}, which {other['Name']} has now")
     for name, spec in reverted.items():
         if "ports" in changed_keys(spec, inspect_service(manager, name)["Spec"]):
             update_spec(manager, f"/services/{name}", _drop_ports)
     for name, spec in reverted.items():
         resuming.with_free_ports(partial(update_service, manager, name, spec, ""))
+
+
+def _give_way(spec: ServiceSpec, other: ServiceSpec) -> list[int]:
+    """Removes the ports of the routing mesh that the ``other`` service has, and returns them."""
+    taken = _mesh_ports(other)
+    lost = {key: port for key, port in _mesh_ports(spec).items() if key in taken}
+    for port in lost.values():
+        spec.get("EndpointSpec", {}).get("Ports", []).remove(port)
+    return [number for number, _ in lost]
+
+
+def _mesh_ports(spec: ServiceSpec) -> dict[tuple[int, str], PortSpec]:
+    return {
+        (number, port["Protocol"]): port
+        for port in spec.get("EndpointSpec", {}).get("Ports") or ()
+        if (number := port.get("PublishedPort")) and port.get("PublishMode") != "host"
+    }
 
 
 def _differs(old: ServiceSpec, present: ServiceSpec) -> bool:

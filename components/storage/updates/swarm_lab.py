@@ -141,7 +141,7 @@ class SwarmLab:
         for step in self.before_old:
             step()
         with self.site.manager() as manager:
-            services.revert(manager, self.journal)
+            services.revert(manager, self.journal, self.site.echo)
             return services.start_old(manager, self.journal, self.site.show)
 
     def start_present(self) -> None:

@@ -141,7 +141,7 @@ def roll_out(mesh, new, *, fails=False, lacks_room=False, **props):
         with handover.undone_on_failure(is_wanted=True):
             handover.stop_predecessors()
             with handover.own_turn():
-                handover.send(lambda: mesh.post("", new))
+                resuming.with_free_ports(lambda: mesh.post("", new))
             handover.keeps_new_spec = True
             if lacks_room:
                 handover.make_room()
