@@ -11,8 +11,6 @@ lazy from cloudlet.operations import labs
 lazy from cloudlet.operations.configuration.stopped import set_stopped
 lazy from cloudlet.operations.services import direct_stop
 lazy from cloudlet.operations.updates.running_lab import exclusively
-lazy from components.remote import host_cache
-lazy from components.remote.swarm_api import any_manager
 
 # No run of Pulumi has this exit code.
 _DECLINED = -1
@@ -37,8 +35,5 @@ def _stop_directly(stack: PulumiStack, app: str) -> bool:
     if not lab.swarm_id:
         # The deployment has said that the lab is not up.
         return False
-    host_cache.remember_all(lab.hosts)
-    # An edit of the phones' roles may be among those that wait.
-    hosts = {host.name: host for host in (*lab.managers, *lab.hosts.values())}
-    with exclusively(lab, echo), any_manager([*hosts.values()], lab.swarm_id) as manager:
+    with exclusively(lab, echo), lab.manager() as manager:
         return direct_stop.stop(manager, app, echo)

@@ -3,6 +3,7 @@
 import json
 import sys
 from collections.abc import Mapping, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -15,7 +16,10 @@ from components.config.encrypted_values import EncryptedValues
 from components.config.lab import LabConfig as Configured
 from components.placement.groups import VolumeGroup
 from components.project.own_program import is_own_program, record_in_code
+from components.remote import host_cache
+from components.remote.engine_api import Engine
 from components.remote.ssh import Host
+from components.remote.swarm_api import any_manager
 from components.state import swarms
 from components.state.records import Saved
 from components.state.saved_state import resources_in
@@ -60,6 +64,14 @@ class DeployedLab:
             [backup.password, *backup.previous_passwords] if backup and backup.password else []
         )
         return [one for one in written if one.get_secret_value() != plain_file.HIDDEN]
+
+    def manager(self) -> AbstractContextManager[Engine]:
+        """Connects to a manager of the swarm. Raises PhoneError."""
+        # Only a task's own phone has its ports, and the results of its health check.
+        host_cache.remember_all(self.hosts)
+        # A new role in the lab's file may not have been applied yet.
+        hosts = sorted(self.hosts.values(), key=lambda host: host not in self.managers)
+        return any_manager(hosts, self.swarm_id)
 
     def host(self, phone: str) -> Host:
         try:

@@ -25,9 +25,7 @@ from components.project.file_lock import exclusive
 from components.project.hints import hint
 from components.project.layout import current_layout
 from components.project.run_options import RunOptions
-from components.remote import host_cache
 from components.remote.engine_api import Engine
-from components.remote.swarm_api import any_manager
 from components.storage.updates import pulling
 from components.storage.updates.swarm_lab import Site
 
@@ -58,9 +56,7 @@ class RunningStack:
         return Registries(mirror=configured.engine.registry_mirror, logins=configured.logins)
 
     def manager(self) -> AbstractContextManager[Engine]:
-        # Only a task's own phone has the results of its health check.
-        host_cache.remember_all(self.lab.hosts)
-        return any_manager(self.lab.managers, self.lab.swarm_id)
+        return self.lab.manager()
 
     def now(self) -> int:
         return int(time.time())

@@ -1,14 +1,11 @@
 """Ends a volume's interrupted update, whose rollback would undo a change of its data."""
 
 from collections.abc import Callable, Collection
-from functools import partial
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import take_over
 from components.project.hints import hint
-from components.remote import host_cache
-from components.remote.swarm_api import any_manager
 from components.storage.unfinished.decision import RollOut
 from components.storage.unfinished.updates import Keep
 from components.storage.updates import data, interrupted, journal
@@ -22,7 +19,7 @@ def end(
     its remedy. Raises CloudletError otherwise, and if a run still attends one of the updates."""
     if not lab.swarm_id:
         return
-    site = _site(lab, echo)
+    site = Site(hosts=lab.hosts, manager=lab.manager, echo=echo)
     with site.manager() as manager:
         journals = journal.read_all(manager).values()
     for written in (one for one in journals if {*one.update.volumes} & {*volumes}):
@@ -39,7 +36,7 @@ def refuse_their_copies(lab: DeployedLab, copies: Collection[str]) -> None:
     """Raises OperationError if :func:`end` may delete one of these set-aside copies."""
     if not lab.swarm_id:
         return
-    with _site(lab, print).manager() as manager:
+    with lab.manager() as manager:
         journals = journal.read_all(manager).values()
         endangered = {
             written.stack
@@ -53,11 +50,3 @@ def refuse_their_copies(lab: DeployedLab, copies: Collection[str]) -> None:
                 f"First run `{hint('update', app=copy.stack, undo=True)}` for the old version with "
                 f"its data, or `{hint('update', app=copy.stack, keep=True)}`"
             )
-
-
-def _site(lab: DeployedLab, echo: Callable[[str], None]) -> Site:
-    # Only a task's own phone has its ports, and the results of its health check.
-    host_cache.remember_all(lab.hosts)
-    # A new role in the lab's file may not have been applied yet.
-    hosts = sorted(lab.hosts.values(), key=lambda host: host not in lab.managers)
-    return Site(hosts=lab.hosts, manager=partial(any_manager, hosts, lab.swarm_id), echo=echo)
