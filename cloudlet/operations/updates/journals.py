@@ -6,7 +6,6 @@ from dataclasses import replace
 from components.images.versions.update_record import Stage, Update
 from components.services import holds, jobs
 from components.services.sending import wants_tasks
-from components.storage.unfinished.updates import Keep
 from components.storage.updates import interrupted, journal, plan, services, steps
 from components.storage.updates.journal import Journal, OldService
 from components.storage.updates.swarm_lab import SwarmLab
@@ -26,7 +25,7 @@ def pending(app: RunningStack) -> SwarmLab | None:
 def keeps_data(lab: SwarmLab) -> bool:
     """Returns whether only the user may roll this unfinished update back."""
     with lab.site.manager() as manager:
-        return isinstance(interrupted.action_for(manager, lab.journal), Keep)
+        return interrupted.keeps_data(manager, lab.journal)
 
 
 def for_undo(app: RunningStack, update: Update) -> SwarmLab:

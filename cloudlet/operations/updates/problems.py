@@ -5,7 +5,7 @@ from contextlib import suppress
 
 from cloudlet.operations.problems import Problem
 from components.base import user_files
-from components.compose.identifiers import NAMESPACE_LABEL, ROLLED_BACK_LABEL
+from components.compose.identifiers import ROLLED_BACK_LABEL
 from components.config.lab import LabConfig
 from components.images.versions import lock_file
 from components.images.versions.image_lock import LockError
@@ -14,6 +14,7 @@ from components.images.versions.update_record import Stage
 from components.names import proxy
 from components.project.hints import hint
 from components.remote.swarm_objects import ServiceObject
+from components.services.specs.docker_spec import stack_of
 from components.storage.unfinished.decision import decide
 from components.storage.unfinished.snapshot import Snapshot
 from components.storage.updates.journal import Journal
@@ -26,21 +27,18 @@ def unfinished(
     lab: LabConfig, journals: Mapping[str, Journal], services: Collection[ServiceObject]
 ) -> Iterator[Problem]:
     """Yields a problem for each unfinished update of a stack that is deployed."""
-    deployed = {(service["Spec"].get("Labels") or {}).get(NAMESPACE_LABEL) for service in services}
+    deployed = {stack_of(service["Spec"]) for service in services}
     in_lock = {stack for stack, stack_lock in _stack_locks(lab).items() if stack_lock.update}
     for stack in sorted(in_lock | {stack for stack in journals if stack in deployed}):
         message = f"the update of {stack} has not ended; `{hint('up')}` ends it"
         if stack in in_lock:
             message = lock_file.unfinished(stack)
-        elif _keeps_data(journals[stack], services):
-            message += ", and keeps what users have written since"
+        # Only in a trial does the decision not depend on the tasks, which the snapshot lacks.
+        elif journals[stack].update.stage is Stage.TRYING:
+            actions = decide(Snapshot.of(services, {stack: journals[stack]}))
+            if any(isinstance(action, Keep) for action in actions):
+                message += ", and keeps what users have written since"
         yield Problem(kind="update-unfinished", subject=stack, message=message)
-
-
-def _keeps_data(journal: Journal, services: Iterable[ServiceObject]) -> bool:
-    """Only in a trial does the decision not depend on the tasks, which the snapshot lacks."""
-    actions = decide(Snapshot.of(services, {journal.stack: journal}))
-    return journal.update.stage is Stage.TRYING and any(isinstance(one, Keep) for one in actions)
 
 
 def failed(
@@ -51,9 +49,8 @@ def failed(
     computer's lock file, which may be older."""
     messages: dict[str, str] = {}
     for spec in (service["Spec"] for service in services):
-        labels = spec.get("Labels") or {}
-        if ROLLED_BACK_LABEL in labels:
-            stack = labels.get(NAMESPACE_LABEL, "")
+        if ROLLED_BACK_LABEL in (spec.get("Labels") or ()):
+            stack = stack_of(spec)
             messages[stack] = (
                 f"the last update of {stack} was rolled back; take the edit of its files back, "
                 f"or correct it, and run `{hint('up')}`"

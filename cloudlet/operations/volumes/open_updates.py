@@ -7,7 +7,6 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import take_over
 from components.project.hints import hint
 from components.storage.unfinished.decision import RollOut
-from components.storage.unfinished.updates import Keep
 from components.storage.updates import data, interrupted, journal
 from components.storage.updates.swarm_lab import Site
 
@@ -38,11 +37,7 @@ def refuse_their_copies(lab: DeployedLab, copies: Collection[str]) -> None:
         return
     with lab.manager() as manager:
         journals = journal.read_all(manager).values()
-        endangered = {
-            written.stack
-            for written in journals
-            if not isinstance(interrupted.action_for(manager, written), Keep)
-        }
+        endangered = {one.stack for one in journals if not interrupted.keeps_data(manager, one)}
     for copy in data.kept_copies(lab.hosts) if endangered else ():
         if copy.name in copies and copy.stack in endangered:
             raise OperationError(

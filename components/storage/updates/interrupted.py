@@ -10,7 +10,7 @@ from components.remote.engine_api import Engine
 from components.storage.downgrades.version_model import PlannedService
 from components.storage.unfinished.decision import decide
 from components.storage.unfinished.snapshot import Snapshot
-from components.storage.unfinished.updates import Action, RollBack
+from components.storage.unfinished.updates import Action, Keep, RollBack
 
 from . import journal, services, steps
 from .journal import Journal
@@ -18,13 +18,20 @@ from .steps import UpdateError
 from .swarm_lab import Site, SwarmLab, describe
 
 
-def action_for(manager: Engine, written: Journal, planned: Sequence[PlannedService] = ()) -> Action:
+def _action_for(
+    manager: Engine, written: Journal, planned: Sequence[PlannedService] = ()
+) -> Action:
     """Returns the action for a journal, with the swarm as it is now."""
     snapshot = Snapshot.of(manager.get("/services"), {written.stack: written})
     members = services.members(manager, written.stack, written.update.volumes)
     completed = [name for name, service in members.items() if services.has_ended(manager, service)]
     actions = decide(replace(snapshot, completed=completed), {written.stack: planned})
     return next(action for action in actions if isinstance(action, Action))
+
+
+def keeps_data(manager: Engine, written: Journal) -> bool:
+    """Returns whether only the user may roll this unfinished update back."""
+    return isinstance(_action_for(manager, written), Keep)
 
 
 def settle(
@@ -37,7 +44,7 @@ def settle(
             if (written := journal.take_over(manager, stack)) is None:
                 return None
             action = (
-                RollBack(written.update) if is_watched else action_for(manager, written, planned)
+                RollBack(written.update) if is_watched else _action_for(manager, written, planned)
             )
         lab = SwarmLab(site=site, journal=written)
         lab.echo(action.words)
