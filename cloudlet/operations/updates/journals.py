@@ -11,7 +11,7 @@ from components.storage.updates.journal import Journal, OldService
 from components.storage.updates.swarm_lab import SwarmLab
 from components.storage.volumes import in_swarm
 
-from . import renames
+from . import installed, renames
 from .running_lab import RunningLab, RunningStack
 
 
@@ -20,6 +20,16 @@ def pending(app: RunningStack) -> SwarmLab | None:
     with app.manager() as manager:
         written = journal.take_over(manager, app.stack)
     return SwarmLab(site=app.site, journal=written) if written else None
+
+
+def unfinished(app: RunningLab, *, is_undo: bool = False) -> tuple[Update | None, SwarmLab | None]:
+    """Returns the stack's unfinished update as its lock file can have it, and takes over its
+    journal. Only an older release's update without data lacks one."""
+    in_lock = move_out_of_lock(app)
+    if (lab := pending(app)) is None:
+        return in_lock, None
+    update = replace(lab.journal.update, is_undo=True) if is_undo else lab.journal.update
+    return installed.pinnable(app, update), lab
 
 
 def keeps_data(lab: SwarmLab) -> bool:

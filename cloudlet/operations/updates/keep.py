@@ -24,9 +24,7 @@ def keep(app: RunningLab) -> None:
     Raises:
         OperationError, PhoneError: a rollback has replaced data, or the stack does not start.
     """
-    in_lock = journals.move_out_of_lock(app)
-    lab = journals.pending(app)
-    pending = installed.pinnable(app, lab.journal.update) if lab else in_lock
+    pending, lab = journals.unfinished(app)
     if pending:
         pending = renames.followed(pending, installed.in_files(app))
     if pending and pending.stage in (Stage.COPYING, Stage.RESTARTING):

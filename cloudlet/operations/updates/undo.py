@@ -31,9 +31,7 @@ def undo(app: RunningLab, *, yes: bool, service: str = "", keeps_data: bool = Fa
         OperationError, PhoneError: the old version does not run.
     """
     only = _swarm_name(app, service)
-    in_lock = journals.move_out_of_lock(app)
-    lab = journals.pending(app)
-    last = installed.pinnable(app, replace(lab.journal.update, is_undo=True)) if lab else in_lock
+    last, lab = journals.unfinished(app, is_undo=True)
     if last and (only or keeps_data):
         raise OperationError(f"the update of {app.stack} has not ended; `{hint('up')}` ends it")
     if last is None:

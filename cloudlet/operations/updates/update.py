@@ -43,13 +43,13 @@ def update(app: RunningLab, *, yes: bool) -> None:
     Raises:
         OperationError, PhoneError: the new version does not run.
     """
-    in_lock = journals.move_out_of_lock(app)
-    lab = journals.pending(app)
-    pending = installed.pinnable(app, lab.journal.update) if lab else in_lock
-    keeps_data = lab is not None and journals.keeps_data(lab)
-    if pending and _resume(app, pending, lab, keeps_data=keeps_data):
-        return
-    if lab:
+    pending, lab = journals.unfinished(app)
+    if pending:
+        keeps_data = lab is not None and journals.keeps_data(lab)
+        installs = keeps_data or pending.stage in (Stage.COPYING, Stage.TRYING)
+        if not (installs and lab) or installed.is_in_files(app, pending):
+            _resume(app, pending, lab, installs=installs, keeps_data=keeps_data)
+            return
         # The files name a different version by now, which gets an update of its own.
         interrupted.settle(app.site, app.stack)
     if not app.is_unattended and earlier_builds.try_again(app):
@@ -58,21 +58,18 @@ def update(app: RunningLab, *, yes: bool) -> None:
         install(app, prepared, prepared.began)
 
 
-def _resume(app: RunningLab, pending: Update, lab: SwarmLab | None, *, keeps_data: bool) -> bool:
-    """Returns false, and does nothing, if it would install images that the files no longer name."""
-    installs = keeps_data or pending.stage in (Stage.COPYING, Stage.TRYING)
-    if installs and lab and not installed.is_in_files(app, pending):
-        return False
+def _resume(
+    app: RunningLab, pending: Update, lab: SwarmLab | None, *, installs: bool, keeps_data: bool
+) -> None:
     app.echo(f"the last update of {app.stack} has not ended, so this run resumes it")
     pending = rollback.with_present_names(app, pending)
     if installs:
         install(app, pending, _start_time(app.now(), pending), keeps_data=keeps_data)
-        return True
+        return
     outcome = undo.go_back(app, pending, lab)
     if not pending.is_undo:
         raise OperationError(f"The update has failed. {outcome}")
     app.echo(outcome)
-    return True
 
 
 def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
