@@ -9,20 +9,19 @@ from collections.abc import Collection, Generator, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import compress
 from threading import Thread
 from typing import Any, Final, TypedDict
 
 from components.base.polling import Deadline, clock
 from components.dynamic import echo, run_end
 from components.project.hints import hint
-from components.remote.engine_api import Engine
 from components.remote.parallel import map_all
 from components.remote.ssh import PhoneError
-from components.remote.swarm_api import down_node_ids, manager_of
+from components.remote.swarm_api import manager_of
 from components.remote.swarm_objects import ServiceSpec
 from components.run import shared
-from components.services import jobs
-from components.services.readiness.convergence import ALIVE
+from components.services import jobs, stopping
 from components.services.readiness.waiting import progress_of
 from components.services.specs.disk_marks import mounts_of
 from components.state.records import Saved
@@ -152,8 +151,9 @@ def _settle(swarm: _Swarm, deadline: Deadline) -> None:
         if isinstance(action, Resume) and not obstacle:
             free.append(action)
     swarm.lines = lines
-    map_all(partial(_start, swarm.access, lines, deadline, specs), free, _AT_ONCE)
-    _add_waiting(swarm.access, lines, free)
+    has_started = map_all(partial(_start, swarm.access, lines, deadline, specs), free, _AT_ONCE)
+    if started := [action.service for action in compress(free, has_started)]:
+        _add_waiting(swarm.access, lines, started)
 
 
 def _start(
@@ -162,7 +162,8 @@ def _start(
     deadline: Deadline,
     specs: Mapping[str, ServiceSpec],
     action: Resume,
-) -> None:
+) -> bool:
+    """Returns whether the service gets a task now."""
     name, spec = action.service, specs[action.service]
 
     def say(line: str) -> None:
@@ -172,33 +173,27 @@ def _start(
     try:
         with manager_of(access) as manager:
             # Swarm would start the new task beside one that is still stopping, on the same data.
-            while mounts_of(spec) and _has_tasks(manager, name):
+            while mounts_of(spec) and stopping.has_tasks(manager, name):
                 say(_stays_stopped(name, "its old task has not ended yet"))
                 if deadline.expired:
-                    return
+                    return False
                 clock.sleep(_POLL_SECONDS)
             action.run(manager)
     except PhoneError as error:
         say(_stays_stopped(name, str(error)))
-        return
+        return False
     if reason := why_idle(spec, action.record):
         say(_stays_stopped(name, reason, may_be_wrong=False))
-    elif jobs.schedule_of(spec):
+        return False
+    if jobs.schedule_of(spec):
         say("")
-    else:
-        say(f"{action.words}; `{hint('status')}` shows whether it runs")
+        return False
+    say(f"{action.words}; `{hint('status')}` shows whether it runs")
+    return action.record["was_running"]
 
 
-def _has_tasks(manager: Engine, service: str) -> bool:
-    tasks = manager.get("/tasks", filters={"service": [service]})
-    nodes = {task.get("NodeID", "") for task in tasks if task["Status"]["State"] in ALIVE}
-    return bool(nodes and nodes - down_node_ids(manager.get("/nodes")))
-
-
-def _add_waiting(access: Mapping[str, Any], lines: dict[str, str], free: list[Resume]) -> None:
+def _add_waiting(access: Mapping[str, Any], lines: dict[str, str], started: list[str]) -> None:
     """Corrects the lines of the started services for which Swarm finds no phone."""
-    if not (started := [one.service for one in free if one.words in lines.get(one.service, "")]):
-        return
     clock.sleep(_SCHEDULING_SECONDS)
     with suppress(PhoneError), manager_of(access) as manager:
         for name in started:

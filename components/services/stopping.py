@@ -153,24 +153,24 @@ class _TaskShutdown:
         return bool(self._manager.get("/containers/json", all=True, filters=filters))
 
 
+def has_tasks(manager: Engine, service: str) -> bool:
+    """Returns whether a task of the service has not ended on a reachable phone."""
+    up = {key for key, node in nodes_by_id(manager).items() if node["Status"]["State"] != "down"}
+    tasks = manager.get("/tasks", filters={"service": [service]})
+    return any(task["Status"]["State"] in ALIVE and task.get("NodeID") in up for task in tasks)
+
+
 def await_no_tasks(
     manager: Engine, spec: ServiceSpec, is_cancelled: Callable[[], bool] = lambda: False
 ) -> None:
     """Waits until a stopped service has no task on a reachable phone, or until the stop
     ``is_cancelled``. Raises PhoneError."""
-
-    def has_ended() -> bool:
-        up = {
-            key for key, node in nodes_by_id(manager).items() if node["Status"]["State"] != "down"
-        }
-        tasks = manager.get("/tasks", filters={"service": [spec["Name"]]})
-        return not any(
-            task["Status"]["State"] in ALIVE and task.get("NodeID") in up for task in tasks
-        )
-
-    missed_stops.repeat(manager, spec["Name"], is_cancelled)
+    name = spec["Name"]
+    missed_stops.repeat(manager, name, is_cancelled)
     seconds = grace_seconds(spec["TaskTemplate"]) + 60
-    if not wait_past_stall(lambda: has_ended() or is_cancelled(), seconds, every=0.5):
+    if not wait_past_stall(
+        lambda: not has_tasks(manager, name) or is_cancelled(), seconds, every=0.5
+    ):
         raise PhoneError(f"{spec['Name']}: a task did not stop within {seconds:.0f} s; try again")
 
 

@@ -14,7 +14,7 @@ from components.project.own_program import is_in_code
 from components.storage.downgrades import downgrade_inputs
 from components.storage.downgrades.image_history import is_same_image
 from components.storage.downgrades.version_model import Downgrade
-from components.storage.unfinished.decision import RollOut
+from components.storage.unfinished.decision import awaits_rollout
 from components.storage.updates import coverage, data, steps
 from components.storage.updates.steps import Rollback
 from components.storage.updates.swarm_lab import SwarmLab, describe
@@ -152,7 +152,7 @@ def undo_in_program(app: RunningStack, *, yes: bool, service: str = "") -> None:
     if ended.fault or not ended.is_done:
         raise OperationError(describe(app.stack, ended))
     for name in (name for name, one in app.services().items() if one.is_stopped):
-        app.echo(RollOut(name).words)
+        app.echo(awaits_rollout(name))
     app.echo(
         f"{describe(app.stack, ended)}. Write that into the Stack's files, or the next "
         f"`{hint('up')}` installs the new version again"

@@ -6,7 +6,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import take_over
 from components.project.hints import hint
-from components.storage.unfinished.decision import RollOut
+from components.storage.unfinished.decision import awaits_rollout
 from components.storage.updates import data, interrupted, journal
 from components.storage.updates.swarm_lab import Site
 
@@ -26,7 +26,7 @@ def end(
         take_over.refuse_old(lab.stack.read_state())
         if insists:
             for name in interrupted.abandon(site, written.stack):
-                echo(RollOut(name).words)
+                echo(awaits_rollout(name))
         else:
             interrupted.settle(site, written.stack)
 

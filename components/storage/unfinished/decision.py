@@ -57,10 +57,6 @@ class RollOut:
     service: str
     reason: str = ""
 
-    @property
-    def words(self) -> str:
-        return f"{self.service} stays stopped until `{hint('up')}` deploys it"
-
 
 @dataclass(frozen=True)
 class StayHeld:
@@ -111,6 +107,11 @@ def decide(
     for name, spec in sorted(snapshot.specs.items()):
         actions += _of_service(name, spec, snapshot)
     return actions
+
+
+def awaits_rollout(service: str) -> str:
+    """Returns the line for a service that a command leaves to :class:`RollOut`."""
+    return f"{service} stays stopped until `{hint('up')}` deploys it"
 
 
 def why_idle(spec: ServiceSpec, record: Record) -> str:

@@ -27,7 +27,7 @@ from components.storage.downgrades.version_model import (
     Unverified,
     VersionVerdict,
 )
-from components.storage.unfinished.decision import RollOut, decide
+from components.storage.unfinished.decision import RollOut, awaits_rollout, decide
 from components.storage.unfinished.snapshot import Snapshot
 from components.storage.unfinished.updates import Action, Continue
 from components.storage.volumes import consent, shared_databases
@@ -155,7 +155,7 @@ class DataCheck:
                     self._settle(stack, ())
                     continue
                 for name in {*interrupted.abandon(self._site, stack)} & {*self._versions.declared}:
-                    self._site.echo(RollOut(name).words)
+                    self._site.echo(awaits_rollout(name))
                 self._versions.forget()
 
     def _journals(self) -> Mapping[str, journal.Journal]:

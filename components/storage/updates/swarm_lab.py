@@ -10,7 +10,7 @@ from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host, PhoneError
 from components.storage.downgrades import image_records
-from components.storage.unfinished.decision import RollOut
+from components.storage.unfinished.decision import awaits_rollout
 
 from . import data, folders, journal, services
 from .journal import Journal
@@ -151,7 +151,7 @@ class SwarmLab:
             staying = {*services.staying(manager, self.journal)} - {*postponed}
             services.start(manager, self.journal, staying)
         for name in postponed:
-            self.site.echo(RollOut(name).words)
+            self.site.echo(awaits_rollout(name))
 
     def leave_stopped(self) -> list[str]:
         """Deletes the journal. Returns the stopped services, which only their rollouts start."""
