@@ -5,13 +5,13 @@ A stop starts nothing, so it needs no valid files, and only the check that it de
 
 from collections.abc import Callable
 
-from components.compose.identifiers import SENT_LABEL
 from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.swarm_objects import ServiceSpec
 from components.services import holds, job_runs, stopping
 from components.services.readiness.convergence import is_kept_ended
 from components.services.specs.docker_spec import stack_of
+from components.stacks.rollouts import rollout_changes
 from components.storage.volumes import anonymous_volumes
 
 
@@ -30,6 +30,4 @@ def stop(manager: Engine, stack: str, echo: Callable[[str], None]) -> bool:
 
 def _stop_until_rollout(spec: ServiceSpec) -> None:
     holds.stop_for_owner(spec)
-    # A label that Pulumi's state lacks makes the next `up` send whatever the files say by then.
-    form = spec["Labels"].get(SENT_LABEL, "").rpartition(" ")[2]
-    spec["Labels"][SENT_LABEL] = f"stopped {form}"
+    rollout_changes.mark_unrecorded(spec)

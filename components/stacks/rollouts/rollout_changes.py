@@ -109,6 +109,15 @@ def is_unrecorded(old: RolloutOutputs, service: ServiceObject) -> bool:
     return has_changed and not is_kept_ended(service) and Hold.MOVE not in labels
 
 
+def mark_unrecorded(spec: ServiceSpec) -> None:
+    """Makes the next `up` send whatever the files say by then."""
+    spec["Labels"][SENT_LABEL] = f"stopped {_sent_form(spec)}"
+
+
+def _sent_form(spec: ServiceSpec) -> str:
+    return label_of(spec).rpartition(" ")[2]
+
+
 def _form(props: RolloutInputs) -> str:
     return "compose" if "storage" in props else "file"
 
@@ -154,7 +163,7 @@ def is_new_version(olds: RolloutOutputs, news: RolloutInputs) -> bool:
 def _changes_default_check(new: RolloutInputs, running: ServiceSpec) -> bool:
     """Returns whether the stack has changed between ``file:`` and ``compose:``, perhaps in an
     unfinished run. Only under ``compose:`` does an unhealthy container keep running."""
-    has_other_form = label_of(running).rpartition(" ")[2] not in ("", _form(new))
+    has_other_form = _sent_form(running) not in ("", _form(new))
     is_converted = new.get(HANDOVER, {}).get("is_converted") or has_other_form
     return is_converted and differ_in_default_check(new["spec"], running)
 
