@@ -15,6 +15,7 @@ from components.remote.swarm_objects import ServiceObject, ServiceSpec
 
 from . import stopping
 from .sending import wants_tasks
+from .specs.docker_spec import is_job
 
 # A phone keeps a deleted network, and its name, until the containers in it have stopped.
 RELEASE_TIMEOUT_SECONDS = 60.0
@@ -25,7 +26,7 @@ def is_deployed(spec: ServiceSpec) -> bool:
     or that was started early."""
     return (
         EARLY_LABEL not in (spec.get("Labels") or ())
-        and not any(mode.endswith("Job") for mode in spec["Mode"])
+        and not is_job(spec)
         and bool(spec["TaskTemplate"].get("Networks") or wants_tasks(spec))
     )
 

@@ -36,6 +36,7 @@ from .readiness.waiting import (
     progress_of,
     wait_old_version,
 )
+from .specs.docker_spec import image_of
 from .specs.update_order import restore_written_order
 from .volume_data import restore_advice
 
@@ -132,7 +133,7 @@ def roll_back(
     if progress.runs_everywhere:
         if problem := _watch_old_version(manager, service, progress, probe, show):
             return problem + advice
-        build = name_of(service["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"])
+        build = name_of(image_of(service["Spec"]))
         return f"the old version runs again{f', {build}' if build else ''}; {retry_hint()}"
     if has_failed or progress.given_up or state == "rollback_paused":
         return _describe(manager, name, progress, _FAILS_TOO) + advice

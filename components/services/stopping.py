@@ -29,11 +29,6 @@ GRACE_SECONDS = 10.0
 TASK_LABEL = "com.docker.swarm.task.id"
 
 
-def is_job(service: ServiceObject) -> bool:
-    """Returns whether the service is a replicated or global job."""
-    return any(mode.endswith("Job") for mode in service["Spec"]["Mode"])
-
-
 def _without_tasks(spec: ServiceSpec) -> None:
     if jobs.schedule_of(spec):
         jobs.hold(spec)

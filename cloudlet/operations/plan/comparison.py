@@ -10,10 +10,11 @@ from cloudlet.pulumi_run.events import Diagnostic, EngineStep, Event, Props, nam
 from components.base.redaction import SECRET
 from components.handover.services import HandoverProps
 from components.project.plan_data import SERVICE_PLAN
+from components.services.specs.docker_spec import image_of
 from components.services.specs.drift import moved_proxy
 from components.services.specs.spec_changes import KNOWN_SECRETS, NEW_SECRET
 from components.stacks.rollouts import rollout_plan, rollout_restarts
-from components.stacks.rollouts.rollout_props import HANDOVER, has_spec, image_of, with_stand_ins
+from components.stacks.rollouts.rollout_props import HANDOVER, has_spec, with_stand_ins
 
 from . import handovers, preview, refusals, renames
 from .events import SIGNATURE, UNKNOWN, begun, messages

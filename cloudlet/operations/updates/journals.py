@@ -6,6 +6,7 @@ from dataclasses import replace
 from components.images.versions.update_record import Stage, Update
 from components.services import holds, jobs
 from components.services.sending import wants_tasks
+from components.services.specs.docker_spec import image_of
 from components.storage.updates import interrupted, journal, plan, services, steps
 from components.storage.updates.journal import Journal, OldService
 from components.storage.updates.swarm_lab import SwarmLab
@@ -53,7 +54,7 @@ def for_undo(app: RunningStack, update: Update) -> SwarmLab:
 
 
 def _with_image(service: OldService, image: str) -> OldService:
-    if services.image_of(service.spec) == image:
+    if image_of(service.spec) == image:
         return service
     spec = deepcopy(service.spec)
     spec["TaskTemplate"]["ContainerSpec"]["Image"] = image

@@ -7,6 +7,7 @@ from components.compose.units import SECOND
 from components.project.hints import hint
 from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskObject
 from components.services.jobs import schedule_of
+from components.services.specs.docker_spec import is_job
 from components.services.specs.periodic import is_periodic
 
 from .evictions import crowded_out, no_room, without_evictions
@@ -164,7 +165,7 @@ def assess(
 
     current = _current_tasks(spec, tasks)
     newest = with_current_spec(spec, last_of_replicas(spec, tasks))
-    completed = sum(is_completed(task, job=_is_job(spec)) for task in newest)
+    completed = sum(is_completed(task, job=is_job(spec)) for task in newest)
     desired = _count_desired(service, tasks, completed)
     # Swarm does not count a task that waits for its restart's delay, or is not restarted.
     desired += sum(task["DesiredState"] != "running" for task in crowded)
@@ -184,7 +185,7 @@ def assess(
         ended=ended,
         resting=resting,
         serving=sum(is_serving(task) and task.get("NodeID") not in down for task in tasks),
-        job=_is_job(spec),
+        job=is_job(spec),
         version=_version(state),
         phones=_count_phones(service, tasks, desired),
         preparing=len(_ids_in_state(current, "preparing")),
@@ -243,14 +244,10 @@ def without_update(service: ServiceObject) -> ServiceObject:
     return service
 
 
-def _is_job(spec: ServiceSpec) -> bool:
-    return "ReplicatedJob" in spec["Mode"] or "GlobalJob" in spec["Mode"]
-
-
 def _relevant_tasks(service: ServiceObject, tasks: Sequence[TaskObject]) -> Sequence[TaskObject]:
     if "Global" in service["Spec"]["Mode"]:
         return without_evictions(tasks)
-    if _is_job(service["Spec"]):
+    if is_job(service["Spec"]):
         latest_run = iteration(service.get("JobStatus"))
         return [task for task in tasks if iteration(task) == latest_run]
     return tasks
@@ -258,7 +255,7 @@ def _relevant_tasks(service: ServiceObject, tasks: Sequence[TaskObject]) -> Sequ
 
 def _current_tasks(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> list[TaskObject]:
     """Returns the tasks with the current spec that Swarm wants to run now."""
-    desired_state = COMPLETED if _is_job(spec) else "running"
+    desired_state = COMPLETED if is_job(spec) else "running"
     wanted = [task for task in tasks if task["DesiredState"] == desired_state]
     return with_current_spec(spec, wanted)
 
@@ -451,7 +448,7 @@ def _errors(
 
 
 def _is_failure(spec: ServiceSpec, task: TaskObject) -> bool:
-    return has_failed(task) or (starts_again(task) and not _is_job(spec) and not is_periodic(spec))
+    return has_failed(task) or (starts_again(task) and not is_job(spec) and not is_periodic(spec))
 
 
 def _error_of(task: TaskObject) -> str:

@@ -117,6 +117,16 @@ def stack_of(spec: ServiceSpec) -> str:
     return (spec.get("Labels") or {}).get(NAMESPACE_LABEL, "")
 
 
+def image_of(spec: ServiceSpec) -> str:
+    """Returns the image reference in a service's spec."""
+    return spec["TaskTemplate"]["ContainerSpec"]["Image"]
+
+
+def is_job(spec: ServiceSpec) -> bool:
+    """Returns whether the service is a replicated or global job."""
+    return any(mode.endswith("Job") for mode in spec["Mode"])
+
+
 def constraints_of(spec: ServiceSpec) -> list[str]:
     """Returns a copy of the placement constraints in a service's spec."""
     placement = spec["TaskTemplate"].get("Placement") or {}

@@ -19,6 +19,7 @@ from components.pulumi_compat import recorded_inputs
 from components.remote.engine_api import suppress_status
 from components.remote.swarm_api import Access, inspect_service, manager_of
 from components.services import carriers, stopping
+from components.services.specs.docker_spec import is_job
 from components.state.stacks import DockerObject
 from components.unrecorded import sweep
 
@@ -49,7 +50,7 @@ class DrainProvider(Provider):
             with suppress_status(404):
                 if not _props["service_id"]:
                     # A service may have taken the job's name by now.
-                    if stopping.is_job(service := inspect_service(manager, _id)):
+                    if is_job((service := inspect_service(manager, _id))["Spec"]):
                         stopping.remove(manager, service["ID"])
                 elif _has_own_deletion(_props["service_id"]):
                     stopping.drain(manager, _props["service_id"])

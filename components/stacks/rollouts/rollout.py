@@ -52,6 +52,7 @@ from components.services.sending import create_service, replicas_of, update_serv
 from components.services.specs import one_time
 from components.services.specs.adoption import keep_equivalent_parts
 from components.services.specs.disk_marks import mounts_of
+from components.services.specs.docker_spec import image_of, is_job
 from components.services.specs.drift import changed_keys, touches
 from components.services.specs.spec_changes import (
     KNOWN_SECRETS,
@@ -89,7 +90,6 @@ from .rollout_props import (
     RolloutOutputs,
     deployed_service,
     has_spec,
-    image_of,
     trial_of,
     with_stand_ins,
 )
@@ -361,7 +361,7 @@ def _own_job(manager: Engine, spec: ServiceSpec, login: str) -> str:
     running = inspect_service(manager, job_id)
     if NAMESPACE_LABEL not in (running["Spec"].get("Labels") or ()):
         raise PhoneError(leftovers.name_taken("services", spec["Name"]))
-    if not stopping.is_job(running):
+    if not is_job(running["Spec"]):
         raise PhoneError(becomes_job(spec["Name"]))
     return job_id
 

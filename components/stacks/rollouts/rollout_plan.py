@@ -16,12 +16,13 @@ from components.remote.swarm_objects import ServiceSpec
 from components.run import shared
 from components.services.readiness import filled_folders
 from components.services.specs import spec_changes
+from components.services.specs.docker_spec import image_of
 from components.services.specs.drift import changed_keys
 from components.stacks import data_warnings
 from components.storage.downgrades import downgrade_inputs
 from components.storage.volumes import renewal
 
-from .rollout_props import TRIAL, RolloutInputs, RolloutOutputs, has_spec, image_of
+from .rollout_props import TRIAL, RolloutInputs, RolloutOutputs, has_spec
 
 Props = Mapping[str, Any]
 _NEW_IMAGE = "its image is a different version"

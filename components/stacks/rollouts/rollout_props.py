@@ -79,11 +79,6 @@ class RolloutOutputs(_CommonProps):
     unsettled: NotRequired[bool]  # the swarm was restored, so its tasks may not run yet
 
 
-def image_of(spec: ServiceSpec) -> str:
-    """Returns the image reference in a Docker service spec."""
-    return spec["TaskTemplate"]["ContainerSpec"]["Image"]
-
-
 def deployed_service(props: Mapping[str, Any]) -> ServiceImage:
     """Returns a rollout's service for the record of deployments. Only ``image_name`` is known to
     have no secret, and only a digest may follow it: before any other `@` stands a login."""

@@ -14,6 +14,7 @@ from components.remote.swarm_objects import ServiceSpec
 from components.services import held_spec, holds, resuming
 from components.services.held_spec import Record
 from components.services.holds import Hold
+from components.services.specs.docker_spec import is_job
 from components.storage.downgrades.version_model import PlannedService
 
 # These load Pulumi's SDK, which `status` needs only for unfinished work.
@@ -119,8 +120,7 @@ def why_idle(spec: ServiceSpec, record: Record) -> str:
     if there is nothing to start."""
     if record["was_running"]:
         return _why_held(spec)
-    is_job = any(mode.endswith("Job") for mode in spec["Mode"])
-    if is_job and not record["successors"] and OWNER_STOPPED_LABEL not in spec["Labels"]:
+    if is_job(spec) and not record["successors"] and OWNER_STOPPED_LABEL not in spec["Labels"]:
         return "Swarm would repeat this job"
     return ""
 

@@ -12,7 +12,7 @@ from components.images.versions.update_record import Stage, Update
 from components.remote.swarm_objects import ServiceSpec
 from components.services import holds
 from components.services.holds import Hold
-from components.services.specs.docker_spec import stack_of
+from components.services.specs.docker_spec import image_of, stack_of
 from components.storage.downgrades.image_history import is_same_image
 from components.storage.downgrades.version_model import PlannedService
 from components.storage.updates import folders, services, steps
@@ -107,7 +107,7 @@ def _started(journal: Journal, swarm: Snapshot) -> set[str]:
             return name in swarm.reverted
         # A completed service gets no hold.
         if old and old.has_ended:
-            return not is_same_image(services.image_of(spec), services.image_of(old.spec))
+            return not is_same_image(image_of(spec), image_of(old.spec))
         return not services.is_idle(spec)
 
     return {
@@ -124,7 +124,7 @@ def _has_sent_image(journal: Journal, swarm: Snapshot, started: set[str]) -> boo
     def has_other_image(name: str) -> bool:
         if (old := journal.services.get(name)) is None or name not in swarm.specs:
             return False
-        return not is_same_image(services.image_of(swarm.specs[name]), services.image_of(old.spec))
+        return not is_same_image(image_of(swarm.specs[name]), image_of(old.spec))
 
     return any(name in started or has_other_image(name) for name in journal.update.changed)
 

@@ -8,9 +8,8 @@ from dataclasses import dataclass
 
 from components.compose.identifiers import IMAGE_CHANGE_LABEL
 from components.remote.swarm_objects import ServiceSpec
+from components.services.specs.docker_spec import image_of
 from components.storage.downgrades.image_history import is_same_image
-
-from .services import image_of
 
 
 @dataclass(frozen=True, kw_only=True)

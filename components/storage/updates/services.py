@@ -27,7 +27,7 @@ from components.services.readiness.waiting import (
     wait_converged,
 )
 from components.services.sending import update_service, wants_tasks
-from components.services.specs.docker_spec import stack_of
+from components.services.specs.docker_spec import image_of, stack_of
 from components.services.specs.drift import changed_keys
 from components.storage.downgrades import downgrade_inputs
 from components.storage.downgrades.image_history import is_same_image
@@ -83,11 +83,6 @@ def versions(stack: str, services: Mapping[str, OldService]) -> dict[str, Locked
         if not is_idle(spec) and OWNER_STOPPED_LABEL not in spec["Labels"]
         if Hold.UPDATE not in holds.of(spec)
     }
-
-
-def image_of(spec: ServiceSpec) -> str:
-    """Returns the image reference in a Docker service spec."""
-    return spec["TaskTemplate"]["ContainerSpec"]["Image"]
 
 
 def listened(service: OldService) -> frozenset[ContainerPort] | None:
