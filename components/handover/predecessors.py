@@ -2,10 +2,11 @@
 
 from collections.abc import Callable, Collection, Iterator
 from functools import partial
+from http import HTTPStatus
 
 from components.project.hints import hint
 from components.remote import host_cache
-from components.remote.engine_api import Engine, EngineError
+from components.remote.engine_api import Engine, suppress_status
 from components.remote.swarm_api import inspect_service, update_spec
 from components.remote.swarm_objects import ServiceSpec
 from components.services import held_spec, job_runs, jobs, stopping
@@ -52,7 +53,7 @@ def stop(
     def is_started() -> bool:
         return held_spec.record_of(inspect_service(manager, service)["Spec"]) is None
 
-    try:
+    with suppress_status(HTTPStatus.NOT_FOUND):
         tasks = manager.get("/tasks", filters={"service": [service]})
         spec = inspect_service(manager, service)["Spec"]
         is_active = any(map(is_wanted, tasks)) or jobs.schedule_of(spec) is not None
@@ -72,10 +73,7 @@ def stop(
         give_up = partial(held_spec.give_up, successors=successors, volumes=volumes)
         update_spec(manager, f"/services/{service}", give_up)
         return held_spec.record_of(inspect_service(manager, service)["Spec"])
-    except EngineError as error:
-        if error.status != 404:
-            raise
-        return None
+    return None
 
 
 def detach(manager: Engine, service: str, networks: held_spec.OldNetworks) -> None:
@@ -95,12 +93,9 @@ def all_specs(manager: Engine) -> dict[str, ServiceSpec]:
 
 def edit_record(manager: Engine, service: str, change: Callable[[ServiceSpec], None]) -> None:
     """Applies ``change`` to a service's spec, if it exists and is stopped for a handover."""
-    try:
+    with suppress_status(HTTPStatus.NOT_FOUND):
         if held_spec.record_of(inspect_service(manager, service)["Spec"]):
             update_spec(manager, f"/services/{service}", change)
-    except EngineError as error:
-        if error.status != 404:
-            raise
 
 
 def report_start(
