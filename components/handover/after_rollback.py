@@ -20,7 +20,7 @@ from .services import HandoverProps
 def with_undone(
     manager: Engine, swarm_id: str, spec: ServiceSpec, planned: HandoverProps | None
 ) -> HandoverProps | None:
-    """Adds those handovers to the ``planned`` ones of the rollout that is about to send ``spec``."""
+    """Adds those handovers to the ``planned`` ones of the rollout that will send ``spec``."""
     services = manager.get("/services", filters={"label": [ROLLED_BACK_LABEL]})
     if not (reverted := {one["Spec"]["Name"]: Claims.from_spec(one["Spec"]) for one in services}):
         return planned
