@@ -94,7 +94,7 @@ class Life(LabWithRollouts):
     def serve(self):
         for name, (_, volume) in self.tasks.items():
             key = name.partition("_")[2]
-            if key in ("db", "migrate", "setup") or self.crashes(name):
+            if not volume or key in ("db", "migrate", "setup") or self.crashes(name):
                 continue
             has_db = key == self.server and any(it == "x_db" for _, it in self.tasks.values())
             for written in (volume, *["x_db"] * has_db):
@@ -193,9 +193,35 @@ class Life(LabWithRollouts):
             assert (self.up(), self.revisions) == (0, revisions), "a second up changes a service"
 
 
-def live(seed, folder):
+class LifeWithMovingPort(Life):
+    """Also moves a port among three services without data, which start before the server."""
+
+    CHAIN = ("first", "second", "third")
+    owner = "first"
+
+    def edit(self):
+        self.owner = self.chance.choice(self.CHAIN)
+        super().edit()
+
+    def write_files(self):
+        super().write_files()
+        for services in (document["services"] for document in self.stacks.values()):
+            for number, name in enumerate(self.CHAIN):
+                services[name] = {"image": f"{OTHER}:1.0.0", "depends_on": self.CHAIN[:number]}
+            services[self.owner]["ports"] = ["9000:80"]
+            services[self.server]["depends_on"].append("third")
+
+    def tell(self, what):
+        super().tell(f"{what}; {self.owner} has the port")
+
+    def end(self):
+        super().end()
+        assert "already in use" not in "".join(self.said), "a port blocks the last up"
+
+
+def live(seed, folder, kind=Life):
     with pytest.MonkeyPatch.context() as patch:
-        life = Life(folder, patch, seed)
+        life = kind(folder, patch, seed)
         try:
             for _ in range(life.chance.randint(1, 5)):
                 life.step()

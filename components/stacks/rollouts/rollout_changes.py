@@ -102,10 +102,11 @@ def label_of(spec: ServiceSpec) -> str:
 
 
 def is_unrecorded(old: RolloutOutputs, service: ServiceObject) -> bool:
-    """Returns whether a rollout that has not succeeded has changed the service. It stops one whose
-    unnamed data moves before it sends a spec."""
+    """Returns whether a rollout that has not succeeded has changed the service. Before it sends a
+    spec, it stops one whose unnamed data moves, or that hands something over."""
     labels = service["Spec"].get("Labels") or {}
-    has_changed = label_of(service["Spec"]) != old.get("sent", "") or MOVING_FROM in labels
+    is_stopped = MOVING_FROM in labels or holds.HANDOVER_RECORD in labels
+    has_changed = is_stopped or label_of(service["Spec"]) != old.get("sent", "")
     return has_changed and not is_kept_ended(service) and Hold.MOVE not in labels
 
 

@@ -9,7 +9,7 @@ from components.storage.unfinished import handovers, updates
 from components.storage.unfinished.updates import Cancel, Continue, Keep, RollBack
 from components.storage.updates import services
 from components.storage.updates.data_check import DataCheck
-from tests.support.interrupted_lives import live
+from tests.support.interrupted_lives import LifeWithMovingPort, live
 
 QUICK, MORE = range(110), range(110, 400)
 RARE = (
@@ -33,6 +33,18 @@ BATCHES = [
 def test_no_write_vanishes_no_old_version_meets_new_data_and_one_up_ends_it(tmp_path, seeds):
     for seed in seeds:
         live(seed, tmp_path)
+
+
+@pytest.mark.parametrize(
+    "seeds",
+    [
+        (140, 312),  # a predecessor stops itself before the state has its successor
+        pytest.param(range(60), marks=pytest.mark.integration),
+    ],
+)
+def test_a_port_that_moves_between_staying_services_blocks_no_up(tmp_path, seeds):
+    for seed in seeds:
+        live(seed, tmp_path, LifeWithMovingPort)
 
 
 def deciding(mistake):
