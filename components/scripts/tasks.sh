@@ -3,8 +3,8 @@
 #   report [PID,CONTAINER,NAME]...   prints `now SECONDS`, Docker's log lines about failed tasks, `unhealthy SERVICE`,
 #                                    `stopped TASK...` for those that failover has stopped, and
 #                                    `name NAME ADDRESS...` with what each name means to the task with that process
-#   unnamed                          prints `unnamed SERVICE IMAGE VOLUME PATH` for each anonymous volume with files.
-#                                    So does report
+#   unnamed [SERVICE]                prints `unnamed SERVICE IMAGE VOLUME PATH` for each anonymous volume with files.
+#                                    So does report, for all services
 #   connect PID CONTAINER PORT       connects standard input and output to this port of the task
 # EXTRA_SECONDS, in a line before this text, lengthens the time limits on a slow phone.
 # shellcheck shell=sh
@@ -51,10 +51,11 @@ look_up() {
 	printf 'name %s%s\n' "$3" "$addresses"
 }
 
+# Docker 29 reads the image of each container that it lists, which is slow for a full phone during an `up`.
 unnamed() {
 	local volumes containers mounts service image volume path
 	volumes=$(docker_root '')/volumes
-	containers=$(bounded "$DOCKER_ANSWER_SECONDS" docker ps -q -f label=com.docker.swarm.service.name) ||
+	containers=$(bounded "$DOCKER_ANSWER_SECONDS" docker ps -q -f "label=com.docker.swarm.service.name${1:+=$1}") ||
 		die "Docker has not listed its containers"
 	[ -n "$containers" ] || return 0
 	# shellcheck disable=SC2086 # a list of containers
@@ -76,7 +77,7 @@ report() {
 	containers=$(bounded "$DOCKER_ANSWER_SECONDS" docker ps -q -f health=healthy) || true
 	# shellcheck disable=SC2086 # a list of containers
 	bounded "$DOCKER_ANSWER_SECONDS" docker inspect --format "$UNHEALTHY" $containers 2>/dev/null || true
-	(unnamed) || true
+	(unnamed '') || true
 	for question; do
 		rest=${question#*,}
 		look_up "${question%%,*}" "${rest%%,*}" "${rest#*,}" &

@@ -287,8 +287,9 @@ class Machine:
             for it in map(self.volumes.get, names)
         )
 
-    def do_unnamed(self):
-        return "".join(f"unnamed {name} image volume {it}\n" for name, it in self.unnamed.items())
+    def do_unnamed(self, service):
+        path = self.unnamed.get(service)
+        return f"unnamed {service} image volume {path}\n" if path else ""
 
     def do_report(self):
         """It has no scheduled backups."""

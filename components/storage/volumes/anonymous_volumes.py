@@ -59,7 +59,6 @@ def refuse_upgrade(manager: Engine, running: ServiceSpec, new: ServiceSpec) -> N
         f"{data.path} on {hosts[node].name}"
         for node in hosts.keys() & {task.get("NodeID") for task in tasks}
         for data in _on_phone(hosts[node], name)
-        if data.service == name
     }
     if places:
         raise PhoneError(
@@ -140,14 +139,14 @@ def _of_task(
     node = nodes_by_id(manager).get(tasks[0].get("NodeID", "")) if len(tasks) == 1 else None
     if not node or node["Status"]["State"] != "ready" or not (host := hosts.get(name_of(node))):
         return None, []
-    return host, [data for data in _on_phone(host, service) if data.service == service]
+    return host, _on_phone(host, service)
 
 
 def _on_phone(host: Host, service: str) -> list[UnnamedData]:
     failure = None
     for _ in attempts(_BUSY_PAUSES):
         try:
-            return parse(on_phones.run(host, "tasks.sh", "unnamed"))
+            return parse(on_phones.run(host, "tasks.sh", "unnamed", service))
         except PhoneError as error:
             failure = error
     raise PhoneError(

@@ -103,8 +103,8 @@ def replicated(manager: Manager, monkeypatch: pytest.MonkeyPatch) -> Manager:
     manager.answers["/services/s"](manager)["Spec"]["Mode"]["Replicated"]["Replicas"] = 2
     hosts = {"n": SimpleNamespace(name="phone-2")}
     monkeypatch.setattr(anonymous_volumes.host_cache, "ready_hosts", lambda _: hosts)
-    lines = "unnamed s image volume /data\nunnamed other image volume /other"
-    monkeypatch.setattr(anonymous_volumes.on_phones, "run", lambda *_: lines)
+    lines = {"s": "unnamed s image volume /data", "other": "unnamed other image volume /other"}
+    monkeypatch.setattr(anonymous_volumes.on_phones, "run", lambda *words: lines[words[-1]])
     return manager
 
 
