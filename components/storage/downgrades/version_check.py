@@ -221,7 +221,13 @@ def older_than(
     former = {
         service.service: _former_names(service, starting, record, declared) for service in starting
     }
-    return [*_downgrades(volume, starting, record, former)]
+    # After a rename, a sibling with the newer image may count as the heir of all histories.
+    unknown = [service for service in starting if not former[service.service]]
+    gone = {name: history for name, history in record.items() if name not in declared}
+    return [
+        *_downgrades(volume, starting, record, former),
+        *_behind_peers(volume, unknown, gone, former),
+    ]
 
 
 def users(volume: str, deployed: Sequence[DeployedService]) -> list[DeployedService]:

@@ -21,6 +21,7 @@ RARE = (
     4105355,  # a service returns to the files after an update has kept newer data
     7301379,  # an undo follows a rename that is not deployed
     11001940,  # the undo of a stack that is not deployed is killed, and the stack is removed
+    12014373,  # two killed renames leave an old service without a history, beside a new sibling
 )
 BATCHES = [
     *batched(QUICK, 10, strict=True),
