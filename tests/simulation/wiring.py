@@ -5,6 +5,7 @@ from contextlib import ExitStack, contextmanager, nullcontext
 from types import SimpleNamespace
 from unittest.mock import patch
 
+from cloudlet.operations import labs
 from cloudlet.operations.backup import archive
 from cloudlet.operations.lifecycle import take_over
 from cloudlet.operations.volumes import homes, volume_files
@@ -78,6 +79,7 @@ class Wiring:
         patches += [
             (polling.clock, "now", self._method("monotonic")),
             (polling.clock, "sleep", self._method("sleep")),
+            (labs, "any_manager", self._method("any_manager")),
             (on_phones, "run", self._method("run")),
             (image_records, "run_script", self._method("run_script")),
             (take_over, "refuse_old", lambda _: None),
