@@ -4,7 +4,7 @@ from copy import deepcopy
 from dataclasses import replace
 
 from components.images.versions.update_record import Stage, Update
-from components.services import holds, jobs
+from components.services import held_spec, holds, jobs
 from components.services.sending import wants_tasks
 from components.services.specs.docker_spec import image_of
 from components.storage.updates import interrupted, journal, plan, services, steps
@@ -45,7 +45,11 @@ def for_undo(app: RunningStack, update: Update) -> SwarmLab:
     with app.manager() as manager:
         present = services.observe(manager, app.stack, update.volumes)
     images = {name: service.image for name, service in app.services().items()}
-    for name, version in renames.followed(update, images).old.items():
+    # A predecessor that is not deleted yet would keep its old version from its successor.
+    replaced = {name for name, one in present.items() if held_spec.record_of(one.spec)}
+    in_use = {name: image for name, image in images.items() if name not in replaced}
+    old = {**renames.followed(update, in_use).old, **renames.followed(update, images).old}
+    for name, version in old.items():
         if name in present:
             present[name] = _with_image(present[name], version.reference())
     needs = plan.needs_of(app.spec) if isinstance(app, RunningLab) else dict.fromkeys(images, ())

@@ -22,6 +22,7 @@ RARE = (
     7301379,  # an undo follows a rename that is not deployed
     11001940,  # the undo of a stack that is not deployed is killed, and the stack is removed
     12014373,  # two killed renames leave an old service without a history, beside a new sibling
+    12016818,  # an undo meets both services of a rename, which the files have taken back
 )
 BATCHES = [
     *batched(QUICK, 10, strict=True),
