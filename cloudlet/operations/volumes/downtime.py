@@ -19,7 +19,7 @@ from components.services.readiness.task_records import (
     may_restart,
 )
 from components.services.sending import wants_tasks
-from components.storage.unfinished.decision import RollOut
+from components.storage.unfinished.decision import awaits_rollout
 from components.storage.volumes import anonymous_volumes, in_swarm, on_phones
 from components.storage.volumes.in_swarm import services_of
 
@@ -101,7 +101,7 @@ def resume(lab_homes: Homes, volumes: Collection[str]) -> list[str]:
 def describe_held(manager: Engine, volumes: Collection[str]) -> list[str]:
     """Returns a line for each of the volumes' services that a different command keeps stopped."""
     specs = services_of(manager, volumes)
-    return [RollOut(name).words for name, spec in sorted(specs.items()) if holds.of(spec)]
+    return [awaits_rollout(name) for name, spec in sorted(specs.items()) if holds.of(spec)]
 
 
 def users(lab_homes: Homes, holders: Holders) -> list[str]:
