@@ -150,10 +150,9 @@ def plan(
     )
 
 
-def taken_back(saved: Saved, present: Mapping[str, Claims]) -> dict[str, Claims]:
-    """Returns the part of the services' ``present`` claims that their last rollouts gave up."""
-    records = {name: record for name, record in _records(saved).items() if record.rollout}
-    return {name: present[name] - records[name].deployed for name in present if name in records}
+def deployed(saved: Saved) -> dict[str, Claims]:
+    """Returns the claims of each service's last rollout."""
+    return {name: record.deployed for name, record in _records(saved).items() if record.rollout}
 
 
 def converted(saved: Saved, is_compose: Mapping[str, bool]) -> set[str]:

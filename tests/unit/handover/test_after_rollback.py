@@ -4,6 +4,8 @@ from copy import deepcopy
 
 import pytest
 
+from components.remote.ssh import PhoneError
+from components.storage.volumes import anonymous_volumes
 from tests.support.imitated_rollouts import LabWithRollouts
 
 APP, OTHER = "acme/app", "acme/other"
@@ -67,6 +69,27 @@ def test_the_next_up_hands_over_again(lab, old, new, release, thing):
 def test_the_next_up_takes_the_edit_back(lab, thing):
     assert (lab.deploy(0, "second", thing), lab.deploy(1, "first", thing)) == (0, 1)
     assert (lab.deploy(0, "second", thing), lab.owners) == (0, ["x_second"])
+
+
+@pytest.mark.parametrize(("old", "new"), [("first", "second"), ("second", "first")])
+def test_the_repeated_handover_checks_for_unnamed_data_before_it_stops(lab, monkeypatch, old, new):
+    assert (lab.deploy(0, old, "port"), lab.deploy(1, new, "port")) == (0, 1)
+
+    def refuse(_manager, _hosts, services, stacks):
+        if f"x_{old}" in services and "x" in stacks:
+            raise PhoneError("it has files in an anonymous volume")
+
+    monkeypatch.setattr(anonymous_volumes, "refuse_stop", refuse)
+    assert (lab.deploy(0, new, "port"), lab.owners) == (1, [f"x_{old}"])
+
+
+def test_a_service_does_not_stop_first_for_a_port_that_nobody_takes(lab):
+    assert (lab.deploy(0, "second", "port"), lab.deploy(1, "", "port")) == (0, 1)
+    running = []
+    lab.on_change = lambda: running.append("x_second" in lab.tasks)
+    assert (lab.deploy(0, "", "port"), lab.owners) == (0, [])
+    assert running
+    assert all(running)
 
 
 def test_a_rollback_ends_although_a_different_stack_has_taken_a_port_meanwhile(lab):
