@@ -65,7 +65,7 @@ from .verdict import (
 )
 
 _FAILED_RUN = "its run has failed, and Swarm repeats it only after deploy.restart_policy.delay"
-_STALLED = "Swarm waits for a task that it never starts, and updates no further phone"
+_STALLED = "Swarm waits for a task that it never starts, and updates no further phone; deploy again"
 # Tests shorten the timeout of a rollout with this.
 _TIMEOUT_VARIABLE = "CLOUDLET_ROLLOUT_TIMEOUT"
 _LISTEN_VARIABLE = "CLOUDLET_LISTEN_TIMEOUT"

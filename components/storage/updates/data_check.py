@@ -13,7 +13,7 @@ from components.compose import StackSpec
 from components.compose.secret_places import masked
 from components.images.versions.lock_file import StackLock
 from components.placement.writers import SharedFolder
-from components.project import run_options
+from components.project import run_limit, run_options
 from components.project.hints import hint
 from components.project.run_options import RunOptions
 from components.remote.ssh import Host, PhoneError
@@ -147,9 +147,8 @@ class DataCheck:
         with self._mutex:
             for stack, written in sorted(self._journals().items()):
                 is_declared = not written.needs.keys().isdisjoint(self._versions.declared)
-                if stack not in stacks and (
-                    is_declared or unused.isdisjoint(written.update.volumes)
-                ):
+                is_unused = not is_declared and not unused.isdisjoint(written.update.volumes)
+                if run_limit.current().waits(stack) or not (stack in stacks or is_unused):
                     continue
                 if not mounted.isdisjoint(written.update.volumes):
                     self._settle(stack, ())
