@@ -78,10 +78,11 @@ class _Record:
 
     @property
     def deployed(self) -> Claims:
-        if self.rollout is None:
+        if (rollout := self.rollout) is None:
             return Claims()
-        stored = self.rollout.claims
-        return Claims.from_spec(self.rollout) if stored is None else Claims.from_input(stored)
+        if rollout.claims is None:
+            return Claims.from_spec(rollout.spec or {}, rollout.replicas, rollout.networks or ())
+        return Claims.from_input(rollout.claims)
 
     @property
     def attempted(self) -> Claims:
@@ -147,6 +148,11 @@ def plan(
         stopped={name: names for name, names in stopped.items() if names},
         known=frozenset(records),
     )
+
+
+def deployed(saved: Saved) -> dict[str, Claims]:
+    """Returns the claims of each service's last rollout."""
+    return {name: record.deployed for name, record in _records(saved).items() if record.rollout}
 
 
 def converted(saved: Saved, is_compose: Mapping[str, bool]) -> set[str]:

@@ -287,8 +287,9 @@ class Machine:
             for it in map(self.volumes.get, names)
         )
 
-    def do_unnamed(self):
-        return "".join(f"unnamed {name} image volume {it}\n" for name, it in self.unnamed.items())
+    def do_unnamed(self, service):
+        path = self.unnamed.get(service)
+        return f"unnamed {service} image volume {path}\n" if path else ""
 
     def do_report(self):
         """It has no scheduled backups."""
@@ -726,7 +727,8 @@ class ImitatedLab:
         site = Site(hosts=self.hosts, manager=self._manager, echo=self._say, now=self.now)
         data_check = DataCheck(site, check, options, first)
         mounted = {volume for spec in self.specs.values() for volume in pinned_volumes(spec)}
-        data_check.end_removed(self._in_state - self.specs.keys(), mounted)
+        unused = self.stored["homes"].keys() - mounted
+        data_check.end_removed(self._in_state - self.specs.keys(), mounted, unused)
         for names in (first, [name for name in order.order if name not in first]):
             decisions = {name: self._admit(data_check, self.specs[name]) for name in names}
             refused = (self.specs[name] for name in names if decisions[name] is None)

@@ -30,7 +30,7 @@ from components.dynamic import (
 from components.dynamic.memo import cached
 from components.dynamic.props import DRIFT, PREVIEW, UNSETTLED
 from components.dynamic.recording import ServiceImage
-from components.handover import unfinished
+from components.handover import after_rollback, unfinished
 from components.handover.name_plan import becomes_job
 from components.handover.service_plan import CLAIMS
 from components.handover.services import ServiceHandover
@@ -43,7 +43,7 @@ from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import inspect_service, manager_of
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
-from components.services import carriers, leftovers, overlap, stopping
+from components.services import carriers, leftovers, overlap, resuming, stopping
 from components.services.readiness import allocation, filled_folders
 from components.services.readiness.convergence import is_kept_ended, without_recovered_failures
 from components.services.readiness.explanation import explain
@@ -52,6 +52,7 @@ from components.services.sending import create_service, replicas_of, update_serv
 from components.services.specs import one_time
 from components.services.specs.adoption import keep_equivalent_parts
 from components.services.specs.disk_marks import mounts_of
+from components.services.specs.docker_spec import image_of, is_job
 from components.services.specs.drift import changed_keys, touches
 from components.services.specs.spec_changes import (
     KNOWN_SECRETS,
@@ -89,7 +90,6 @@ from .rollout_props import (
     RolloutOutputs,
     deployed_service,
     has_spec,
-    image_of,
     trial_of,
     with_stand_ins,
 )
@@ -332,11 +332,13 @@ def _deploying(props: RolloutInputs) -> Generator[tuple[Engine, ServiceHandover,
     """Waits for the service's image and files, and only then stops its stack or predecessors."""
     _await_image(props)
     with manager_of(props) as manager, renewal.resuming_users(manager, props["spec"]):
-        filled_folders.await_releases(manager, whole_numbers(props["spec"]))
+        spec = whole_numbers(props["spec"])
+        filled_folders.await_releases(manager, spec)
         name, site = props["service"], partial(_site, props)
-        volumes = [mount.get("Source", "") for mount in mounts_of(props["spec"])]
-        handover = ServiceHandover(manager, name, props.get(HANDOVER))
-        if planned := props.get(HANDOVER):
+        volumes = [mount.get("Source", "") for mount in mounts_of(spec)]
+        planned = after_rollback.with_undone(manager, props["swarm_id"], spec, props.get(HANDOVER))
+        handover = ServiceHandover(manager, name, planned)
+        if planned:
             # With `--target`, Pulumi may check no `Compatibility`.
             unfinished.watch(props, planned.get("stops", ()))
         with (
@@ -359,7 +361,7 @@ def _own_job(manager: Engine, spec: ServiceSpec, login: str) -> str:
     running = inspect_service(manager, job_id)
     if NAMESPACE_LABEL not in (running["Spec"].get("Labels") or ()):
         raise PhoneError(leftovers.name_taken("services", spec["Name"]))
-    if not stopping.is_job(running):
+    if not is_job(running["Spec"]):
         raise PhoneError(becomes_job(spec["Name"]))
     return job_id
 
@@ -441,7 +443,7 @@ def _send(
         spec = overlap.with_order(manager, spec, running["Spec"], echo_once, restarts=restarts)
     spec = image_changes.recorded(spec, running["Spec"], lab_lock.run_time())
     login = props.get("login", "")
-    handover.send(
+    resuming.with_free_ports(
         partial(update_service, manager, props["service"], spec, login, restarts=restarts)
     )
     return not handover.is_final

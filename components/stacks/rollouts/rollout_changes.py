@@ -102,11 +102,21 @@ def label_of(spec: ServiceSpec) -> str:
 
 
 def is_unrecorded(old: RolloutOutputs, service: ServiceObject) -> bool:
-    """Returns whether a rollout that has not succeeded has changed the service. It stops one whose
-    unnamed data moves before it sends a spec."""
+    """Returns whether a rollout that has not succeeded has changed the service. Before it sends a
+    spec, it stops one whose unnamed data moves, or that hands something over."""
     labels = service["Spec"].get("Labels") or {}
-    has_changed = label_of(service["Spec"]) != old.get("sent", "") or MOVING_FROM in labels
+    is_stopped = MOVING_FROM in labels or holds.HANDOVER_RECORD in labels
+    has_changed = is_stopped or label_of(service["Spec"]) != old.get("sent", "")
     return has_changed and not is_kept_ended(service) and Hold.MOVE not in labels
+
+
+def mark_unrecorded(spec: ServiceSpec) -> None:
+    """Makes the next `up` send whatever the files say by then."""
+    spec["Labels"][SENT_LABEL] = f"stopped {_sent_form(spec)}"
+
+
+def _sent_form(spec: ServiceSpec) -> str:
+    return label_of(spec).rpartition(" ")[2]
 
 
 def _form(props: RolloutInputs) -> str:
@@ -154,7 +164,7 @@ def is_new_version(olds: RolloutOutputs, news: RolloutInputs) -> bool:
 def _changes_default_check(new: RolloutInputs, running: ServiceSpec) -> bool:
     """Returns whether the stack has changed between ``file:`` and ``compose:``, perhaps in an
     unfinished run. Only under ``compose:`` does an unhealthy container keep running."""
-    has_other_form = label_of(running).rpartition(" ")[2] not in ("", _form(new))
+    has_other_form = _sent_form(running) not in ("", _form(new))
     is_converted = new.get(HANDOVER, {}).get("is_converted") or has_other_form
     return is_converted and differ_in_default_check(new["spec"], running)
 

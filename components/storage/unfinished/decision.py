@@ -14,6 +14,7 @@ from components.remote.swarm_objects import ServiceSpec
 from components.services import held_spec, holds, resuming
 from components.services.held_spec import Record
 from components.services.holds import Hold
+from components.services.specs.docker_spec import is_job
 from components.storage.downgrades.version_model import PlannedService
 
 # These load Pulumi's SDK, which `status` needs only for unfinished work.
@@ -56,10 +57,6 @@ class RollOut:
 
     service: str
     reason: str = ""
-
-    @property
-    def words(self) -> str:
-        return f"{self.service} stays stopped until `{hint('up')}` deploys it"
 
 
 @dataclass(frozen=True)
@@ -113,13 +110,17 @@ def decide(
     return actions
 
 
+def awaits_rollout(service: str) -> str:
+    """Returns the line for a service that a command leaves to :class:`RollOut`."""
+    return f"{service} stays stopped until `{hint('up')}` deploys it"
+
+
 def why_idle(spec: ServiceSpec, record: Record) -> str:
     """Returns why :class:`Resume` does not start a service that should run; empty if it does, or
     if there is nothing to start."""
     if record["was_running"]:
         return _why_held(spec)
-    is_job = any(mode.endswith("Job") for mode in spec["Mode"])
-    if is_job and not record["successors"] and OWNER_STOPPED_LABEL not in spec["Labels"]:
+    if is_job(spec) and not record["successors"] and OWNER_STOPPED_LABEL not in spec["Labels"]:
         return "Swarm would repeat this job"
     return ""
 

@@ -4,7 +4,7 @@ It first ends the update that an interrupted run has left, or lets this run cont
 """
 
 import os
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 from threading import Lock
 
@@ -13,7 +13,7 @@ from components.compose import StackSpec
 from components.compose.secret_places import masked
 from components.images.versions.lock_file import StackLock
 from components.placement.writers import SharedFolder
-from components.project import run_options
+from components.project import run_limit, run_options
 from components.project.hints import hint
 from components.project.run_options import RunOptions
 from components.remote.ssh import Host, PhoneError
@@ -27,7 +27,7 @@ from components.storage.downgrades.version_model import (
     Unverified,
     VersionVerdict,
 )
-from components.storage.unfinished.decision import RollOut, decide
+from components.storage.unfinished.decision import RollOut, awaits_rollout, decide
 from components.storage.unfinished.snapshot import Snapshot
 from components.storage.unfinished.updates import Action, Continue
 from components.storage.volumes import consent, shared_databases
@@ -140,16 +140,21 @@ class DataCheck:
         with self._mutex:
             return self._settle(stack, ()) is not None
 
-    def end_removed(self, stacks: Collection[str], mounted: Collection[str]) -> None:
+    def end_removed(self, stacks: Collection[str], mounted: Set[str], unused: Set[str]) -> None:
         """Ends the unfinished updates of stacks that this run removes. That of a volume which is
-        still ``mounted`` is never given up. Raises CloudletError."""
+        still ``mounted`` is never given up. An undo may have begun while its stack was not
+        deployed, so that only its ``unused`` volumes are known. Raises CloudletError."""
         with self._mutex:
-            for stack in sorted(self._journals().keys() & stacks):
-                if {*self._journals()[stack].update.volumes} & {*mounted}:
+            for stack, written in sorted(self._journals().items()):
+                is_declared = not written.needs.keys().isdisjoint(self._versions.declared)
+                is_unused = not is_declared and not unused.isdisjoint(written.update.volumes)
+                if run_limit.current().waits(stack) or not (stack in stacks or is_unused):
+                    continue
+                if not mounted.isdisjoint(written.update.volumes):
                     self._settle(stack, ())
                     continue
                 for name in {*interrupted.abandon(self._site, stack)} & {*self._versions.declared}:
-                    self._site.echo(RollOut(name).words)
+                    self._site.echo(awaits_rollout(name))
                 self._versions.forget()
 
     def _journals(self) -> Mapping[str, journal.Journal]:
