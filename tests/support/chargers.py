@@ -20,6 +20,7 @@ _VIRTUAL_TIME = """
 pause() { echo "$1"; read -r _ || kill -9 $$; }
 reboot() { echo reboot; }
 sync() { :; }
+guard() { :; }
 """
 
 
@@ -77,6 +78,7 @@ class ChargingPhone:
     charging_rate: float = 50
     load: float = 20
     is_plugged: bool = True
+    has_router: bool = True
     is_on: bool = True
     # Faults. A charger that does not resume is cured by a reboot.
     stops: bool = True
@@ -214,3 +216,4 @@ class ChargingPhone:
                 self.phone.write(f"{SUPPLIES}/{name}", "" if value is None else f"{value}\n")
                 os.utime(file, (0, 0))
         self._shown = files
+        self.phone.write("sys/class/net/wlan0/operstate", "up\n" if self.has_router else "down\n")

@@ -4,7 +4,7 @@
 # limit-charging PERCENT: charges the battery up to there. A full battery ages fast, and may swell.
 # Some kernels take the limit itself, others only an order to stop charging. This program first tests that such a
 # switch stops and resumes, and then looks at the battery every few minutes.
-# In doubt, and when it ends, the phone charges.
+# In doubt, and when it ends or hangs, the phone charges.
 set +e
 . include/charger.sh
 
@@ -24,12 +24,15 @@ LOWEST_MICROVOLTS=2000000
 STUCK_MINUTES=720
 STUCK_MINUTES_WITHOUT_VOLTAGE=60
 LONGEST_PAUSE_MINUTES=5
+GUARD_SECONDS=$(((LONGEST_PAUSE_MINUTES + 1) * 60))
 TEST_STOP_SECONDS=30
 TEST_RESUME_SECONDS=120
 # A battery is too weak if the phone dies in the test, or so many times in a row while the input is cut.
 MAX_DEATHS=2
 # Exists from a stop until the battery has gained charge again. A reboot removes it, so there is no second one.
 OWED=/run/cloudlet-limit-charging.owed
+# Changes at each pause.
+HEARTBEAT=/run/cloudlet-limit-charging.heartbeat
 
 # CHARGE_PROOF keeps these. The verdict is untested, proven, no-effect, no-resume or weak.
 verdict=untested
@@ -48,11 +51,36 @@ wrong_charge=''
 stopped_at=''
 # Whether this switch can be tested on a full battery.
 tests_when_full=yes
+pauses=0
+guard_pid=''
 
 # Unlike sleep, wait lets a trap run at once.
 pause() {
+	pauses=$((pauses + 1))
+	echo "$pauses" 2>/dev/null >"$HEARTBEAT"
 	sleep "$1" &
 	wait $!
+}
+
+# Runs beside the program, and turns charging on if the program hangs, as in a gauge that does not answer.
+guard() {
+	local value parent
+	local last=''
+	while :; do
+		sleep "$GUARD_SECONDS"
+		read -r _ _ _ parent _ </proc/self/stat
+		if [ "$parent" != $$ ]; then
+			allow_charging_after_kill
+			return
+		fi
+		read_value "$HEARTBEAT"
+		[ "$value" != "$last" ] || break
+		last=$value
+	done
+	# The init system starts the program again, unless it is stuck in the kernel. Until then, `status` reports it.
+	true >"$CHARGE_STATE"
+	turn_switch "$resume_value"
+	kill -9 $$
 }
 
 # read_number FILE: like read_battery
@@ -101,10 +129,22 @@ is_fed_within() {
 	return 1
 }
 
-# A charger whose switch is its `status` looks unplugged while its input is cut.
+has_network() {
+	local link
+	for link in /sys/class/net/wl* /sys/class/net/e*; do
+		if has_value "$link/operstate" up; then
+			return 0
+		fi
+	done
+	return 1
+}
+
+# A charger whose switch is its `status` looks unplugged while its input is cut. But a power cut stops the router, too.
 may_have_power() {
 	local supply
-	[ "${switch##*/}" != status ] || return 0
+	if [ "${switch##*/}" = status ] && has_network; then
+		return 0
+	fi
 	for supply in /sys/class/power_supply/*; do
 		if ! has_value "$supply/type" Battery && has_value "$supply/online" 1; then
 			return 0
@@ -173,7 +213,8 @@ test_switch() {
 	is_fed || stopped=yes
 	turn_switch "$resume_value"
 	if ! is_fed_within "$TEST_RESUME_SECONDS"; then
-		verdict=no-resume
+		# After a power cut, the test begins again.
+		! may_have_power || verdict=no-resume
 	elif [ "$stopped" = yes ]; then
 		verdict=proven
 	elif [ "$status" = Full ]; then
@@ -321,11 +362,12 @@ choose_pause() {
 }
 
 end() {
+	[ -z "$guard_pid" ] || kill "$guard_pid" 2>/dev/null
 	allow_charging
 	if [ "$risk" = test ] || [ "$risk" = stop ]; then
 		record none
 	fi
-	rm -f "$CHARGE_STATE" "$OLD_THRESHOLDS"
+	rm -f "$CHARGE_STATE" "$HEARTBEAT" "$OLD_THRESHOLDS"
 	exit 0
 }
 
@@ -347,6 +389,10 @@ main() {
 	rm -f "$OLD_THRESHOLDS"
 	recall
 	report "$verdict"
+	if [ "$switch_kind" != threshold ]; then
+		guard &
+		guard_pid=$!
+	fi
 	while :; do
 		read_charge
 		if [ "$switch_kind" = threshold ]; then

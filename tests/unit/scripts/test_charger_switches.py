@@ -1,7 +1,8 @@
 """The charge limit on each kind of charger, with BusyBox, in virtual time."""
 
+import os
 import signal
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 
 import pytest
 
@@ -136,8 +137,32 @@ def test_plugging_the_cable_in_again_spares_the_reboot(booted):
     assert (phone.state, phone.charge, phone.reboots) == (LimitState.NO_RESUME, 100, 0)
 
 
+@each_kind
+@pytest.mark.parametrize("stops", [1, 2], ids=["in the test", "at the ceiling"])
+def test_a_power_cut_causes_no_reboot_and_does_not_cost_the_limit(booted, driver, stops):
+    phone = booted(driver, load=40)
+    phone.run_until(lambda: phone.writes.count(False) == stops)
+    phone.is_plugged = phone.has_router = False
+    phone.run_until(lambda: phone.charge < 8)
+    # The router boots for minutes.
+    phone.is_plugged = True
+    phone.run(300)
+    phone.has_router = True
+    phone.run(1.5 * HOUR)
+    assert (span(phone.run(HOUR)), phone.reboots) == (BAND, 0)
+
+
+def test_a_charger_that_does_not_resume_after_a_power_cut_gets_its_reboot(booted):
+    phone = stopped(booted(load=40))
+    phone.resumes = phone.is_plugged = phone.has_router = False
+    phone.run_until(lambda: phone.charge < 12)
+    phone.is_plugged = phone.has_router = True
+    phone.run(HOUR / 4)
+    assert (phone.reboots, phone.is_on) == (1, True)
+
+
 @pytest.mark.parametrize(("driver", "reboots"), [("pmi8998", 1), ("smbchg", 0), ("bq24190", 0)])
-def test_a_power_cut_does_not_cost_the_limit(booted, driver, reboots):
+def test_a_pulled_cable_does_not_cost_the_limit(booted, driver, reboots):
     """Only a charger that cannot tell a cut input from a missing cable needs the reboot."""
     phone = stopped(booted(driver, load=40))
     phone.is_plugged = False
@@ -285,6 +310,55 @@ def test_the_phone_charges_at_once_when_the_program_is_stopped(phone, number):
         process.send_signal(number)
         process.wait(10)
     assert (was_stopped, switch()) == (True, "1")
+
+
+def run_guarded(phone, looks):
+    """Starts the program with a proven switch. The guard's wait ends when the test makes the file
+    `wake`, and the program's own pauses end at once or never."""
+    switch = with_switch(phone, "bq24190-charger/charge_type", "Fast")
+    phone.write("proc/sys/kernel/osrelease", "7.1\n")
+    phone.write("var/lib/cloudlet/limit-charging.proof", "proven 0 none unknown 7.1\n")
+    phone.program(
+        "sleep",
+        f"""[ "$1" -gt 300 ] || {{ /bin/sleep 0.01; {"exit" if looks else "set -- never"}; }}
+until [ "$1" != never ] && rm "$STATE/wake" 2>/dev/null; do
+    [ -d /proc/$PPID ] || exit 1
+    /bin/sleep 0.02
+done
+""",
+    )
+    process = phone.started(f"set -- 80\n{phone.text(PROGRAM)}")
+    assert wait_for(lambda: switch() == "N/A")
+    return process, switch
+
+
+@pytest.mark.parametrize("fault", [None, signal.SIGSTOP, signal.SIGKILL])
+def test_the_phone_charges_again_if_the_program_hangs_or_stays_dead(phone, fault):
+    process, switch = run_guarded(phone, looks=not fault)
+    wake, beats = phone.state / "wake", phone.root / "run/cloudlet-limit-charging.heartbeat"
+    try:
+        if fault:
+            assert wait_for(lambda: beats.exists() and bool(beats.read_text()))
+            process.send_signal(fault)
+        if fault == signal.SIGKILL:
+            process.wait()
+        for _ in range({None: 4, signal.SIGSTOP: 2, signal.SIGKILL: 1}[fault]):
+            wake.touch()
+            assert wait_for(lambda: not wake.exists())
+            if not fault:
+                for _ in range(2):
+                    before = beats.read_text()
+                    assert wait_for(lambda last=before: beats.read_text() not in ("", last))
+        if fault:
+            assert wait_for(lambda: switch() == "Fast")
+            # The init system then starts it again.
+            assert process.wait(10) == -signal.SIGKILL
+        else:
+            assert (switch(), process.poll()) == ("N/A", None)
+    finally:
+        with suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
 
 
 @pytest.mark.parametrize(("found", "limited"), [("100", "80"), ("90", "80"), ("60", "60")])

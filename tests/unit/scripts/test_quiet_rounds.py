@@ -30,6 +30,8 @@ next_round() {{ [ "$((round += 1))" -le {count} ] || exit 0; }}
 sleep() {{ next_round; }}
 wait() {{ next_round; }}
 """
+# The guard would take a round without a pause for a hang.
+LIMIT = "guard() { :; }; main 80"
 _WRAPPER = re.compile(r"timeout \d+ |busybox |nsenter \S+ ")
 
 
@@ -121,7 +123,7 @@ def test_a_look_at_a_charging_battery_starts_nothing(
         phone.write(f"{BATTERY}/{name}", f"{value}\n")
     for folder in ("run", "var/lib/cloudlet"):
         phone.write(f"{folder}/other", "")
-    assert started_by_loop(phone, shell.program("limit_charging.sh"), "main 80") == {}
+    assert started_by_loop(phone, shell.program("limit_charging.sh"), LIMIT) == {}
 
 
 def test_a_look_at_a_stopped_charger_starts_nothing(phone: FakePhone) -> None:
@@ -131,7 +133,7 @@ def test_a_look_at_a_stopped_charger_starts_nothing(phone: FakePhone) -> None:
     phone.write("run/other", "")
     phone.write("proc/sys/kernel/osrelease", "7.1\n")
     phone.write("var/lib/cloudlet/limit-charging.proof", "proven 0 none unknown 7.1\n")
-    assert started_by_loop(phone, shell.program("limit_charging.sh"), "main 80") == {}
+    assert started_by_loop(phone, shell.program("limit_charging.sh"), LIMIT) == {}
     assert phone.read(switch) == "0\n"
 
 
