@@ -34,6 +34,7 @@ READY_TIMEOUT_SECONDS = 60.0
 RESTART_TIMEOUT_SECONDS = 35.0
 # Each join polls a manager. With 27 at once, a slow one no longer admits the phones in time.
 PARALLEL_JOINS = 4
+_NO_ALPN = "missing selected ALPN property"
 
 
 class _OpenJoins:
@@ -95,7 +96,8 @@ def join(
         }
         try:
             has_ended = _request_join(phone, request)
-        except NoLeaderError:
+        except NoLeaderError as error:
+            _explain_old_manager(host.name, error.reason)
             # Docker returns the same error if the phone cannot reach any manager.
             reaching.require_manager(host, remote)
             raise
@@ -113,6 +115,7 @@ def _await_join(manager: Engine, phone: Engine) -> str:
         state = swarm_state(phone)
         # Docker does not repeat a join that has failed in the background.
         if state["LocalNodeState"] == "error" and NO_LEADER.search(state.get("Error", "")):
+            _explain_old_manager(phone.phone, state["Error"])
             raise NoLeaderError(phone.phone, HTTPStatus.SERVICE_UNAVAILABLE, state["Error"])
         node = nodes_by_id(manager).get(state["NodeID"]) if state["NodeID"] else None
         return node is not None and node["Status"]["State"] == "ready"
@@ -125,6 +128,17 @@ def _await_join(manager: Engine, phone: Engine) -> str:
         f"({state.get('Error') or state['LocalNodeState']}); check that the phone "
         "reaches ports 2377 and 7946 of the managers, and that the phone's clock is right"
     )
+
+
+def _explain_old_manager(name: str, reason: str) -> None:
+    """Raises PhoneError if the join has failed because the phone's Docker runs without the setting
+    ``ACCEPT_OLD_MANAGERS`` of ``engine.sh``."""
+    if _NO_ALPN in reason:
+        raise PhoneError(
+            f"{name} cannot join the swarm, because its Docker refuses a manager whose Docker is "
+            f"older than 28. Reboot {name}, so that its Docker starts with cloudlet's setting for "
+            f"such managers, and run `{hint('up')}` again"
+        )
 
 
 def _refuse_moved_swarm(manager: Engine, props: SwarmProps) -> None:

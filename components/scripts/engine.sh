@@ -4,6 +4,10 @@
 
 # This step does not fail if the swarm takes longer, because the other phones may be off.
 REJOIN_SECONDS=20
+# A manager with Docker 27 or older names no protocol in its TLS handshake, and a newer Docker would refuse to join
+# through it: https://github.com/moby/swarmkit/pull/3189
+ACCEPT_OLD_MANAGERS=GRPC_ENFORCE_ALPN_ENABLED=false
+PACKAGE_RULES=/etc/nftables.d/51_docker.nft
 
 # Not empty once a file of the init system has changed.
 changed=''
@@ -19,6 +23,16 @@ install_docker() {
 		fi
 	else
 		die "Docker is missing, and the phone has neither apk nor apt-get to install it; install Docker by hand"
+	fi
+}
+
+admits_containers() { grep -qsF 'iifname "docker*" accept' "$@"; }
+
+# postmarketOS's firewall rules for Docker come with Docker's package, and are loaded at the next boot only. Until then,
+# a task could not reach a port that its own phone publishes.
+load_package_rules() {
+	if admits_containers "$PACKAGE_RULES" && firewall_drops && ! nft list chain inet filter input | admits_containers; then
+		nft -f - <"$PACKAGE_RULES" || echo "until the next boot, tasks cannot reach the ports of this phone"
 	fi
 }
 
@@ -91,6 +105,7 @@ openrc_settings() {
 		respawn_max=0
 		LOGPROXY_ROTATION_SIZE=5242880
 		LOGPROXY_ROTATED_FILES=2
+		export $ACCEPT_OLD_MANAGERS
 		$SETTINGS_END
 	END
 }
@@ -114,6 +129,7 @@ After=network-online.target nftables.service
 StartLimitIntervalSec=0
 
 [Service]
+Environment=$ACCEPT_OLD_MANAGERS
 ExecStartPre=-/bin/sh -c '$(printf '%s' "$CLEAR_LINKS" | sed 's/\$/$$/g')'
 ExecStartPre=-$RELEASE_RESERVE
 RestartSec=10"; then
@@ -255,6 +271,7 @@ main() {
 		echo "without the package tar, this phone cannot back up, move or restore a volume"
 	fi
 	load_modules
+	load_package_rules
 	join_docker_group "$1"
 	# Also on a phone with a network cable, which has no address while the router boots after a power cut.
 	await_wifi

@@ -133,6 +133,29 @@ def test_a_phone_that_reaches_no_manager_fails_once_with_the_cause(monkeypatch, 
     assert len(requests) == 1
 
 
+@pytest.mark.parametrize("is_in_background", [False, True])
+def test_a_docker_that_refuses_an_old_manager_is_not_called_leaderless(
+    monkeypatch, is_in_background
+):
+    three_managers(monkeypatch)
+    reason = (
+        'code = Unavailable desc = connection error: desc = "transport: authentication handshake '
+        "failed: credentials: cannot check peer: missing selected ALPN property. If you upgraded"
+    )
+
+    def request(_phone, _body):
+        if not is_in_background:
+            raise NoLeaderError("w2", 503, reason)
+        failed = {"LocalNodeState": "error", "NodeID": "", "Error": reason}
+        monkeypatch.setattr(joining, "swarm_state", lambda _: failed)
+        return False
+
+    monkeypatch.setattr(joining, "_request_join", request)
+    monkeypatch.setattr(reaching, "connects", lambda *_: True)
+    with pytest.raises(PhoneError, match=r"w2 cannot join .* older than 28\. Reboot w2"):
+        PROVIDER.create(props("w2"))
+
+
 def test_the_managers_leave_last_so_that_a_second_run_still_finds_the_moved_swarm(
     monkeypatch, tmp_path
 ):

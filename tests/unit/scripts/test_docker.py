@@ -442,3 +442,25 @@ def test_busybox_is_installed_where_it_is_missing_and_a_failure_stops_nothing(tm
     assert "without BusyBox" in phone.succeeds(*ENGINE)
     assert [call[-1] for call in phone.calls() if "--no-interactive" in call] == ["busybox"]
     assert (phone.state / "docker.on").exists()
+
+
+@pytest.mark.parametrize("has_systemd", [False, True])
+def test_a_new_docker_may_join_through_a_manager_without_alpn(phone, has_systemd) -> None:
+    if has_systemd:
+        phone.with_systemd()
+        file, words = "etc/systemd/system/docker.service.d/10-cloudlet.conf", "Environment="
+    else:
+        file, words = "etc/conf.d/docker", "export "
+    phone.is_right_for_good(*ENGINE)
+    assert f"\n{words}GRPC_ENFORCE_ALPN_ENABLED=false\n" in phone.read(file)
+
+
+@pytest.mark.parametrize(("rule", "count"), [('iifname "docker*"', 1), ("udp dport 53", 0)])
+def test_tasks_reach_their_own_phone_now_if_they_would_after_the_next_boot(phone, rule, count):
+    phone.with_firewall()
+    rules = (
+        f'table inet filter {{\n\tchain input {{\n\t\t{rule} accept comment "Docker"\n\t}}\n}}\n'
+    )
+    phone.write("etc/nftables.d/51_docker.nft", rules)
+    phone.is_right_for_good(*ENGINE)
+    assert (phone.state / "input").read_text().count('comment "Docker"') == count

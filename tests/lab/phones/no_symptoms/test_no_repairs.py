@@ -16,9 +16,9 @@ from tests.support.lab.self_repair import daemons, repairs, unreached
 
 pytestmark = pytest.mark.slow
 
-# If at most half of the phones miss a target, they blame themselves. The newer ones come first,
-# because Docker 29 cannot join through a manager with 26.1.
-MIXED = DEBIANS_KINDS | {phone: NEWEST_KINDS[phone] for phone in ("phone-1", "phone-2")}
+# If at most half of the phones miss a target, they blame themselves. The newer ones have both
+# init systems, and join through a manager with 26.1.
+MIXED = DEBIANS_KINDS | {phone: NEWEST_KINDS[phone] for phone in ("phone-2", "phone-3")}
 # A repair would come within this time.
 REPAIR_SECONDS = 120
 QUIET_SECONDS = REPAIR_SECONDS + 60
