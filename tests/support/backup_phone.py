@@ -85,11 +85,14 @@ done
 read -r config <config
 [ "$config" = sound ] || fatal 1 "$config"
 # As restic 0.20, which fails if it comes across a damaged snapshot.
+load_all() {
+	[ ! -e "$1/damaged" ] ||
+		fatal 1 "failed to load snapshot abababab: LoadRaw(<snapshot/ab>): invalid data returned"
+}
 case $task:${ids:-abababab} in
-snapshots:abababab | copy:abababab)
-	[ ! -e "${there:-.}/damaged" ] ||
-		fatal 1 "failed to load snapshot abababab: LoadRaw(<snapshot/ab>): invalid data returned" ;;
+snapshots:abababab | copy:abababab) load_all "${there:-.}" ;;
 esac
+[ "$task" != copy ] || load_all .
 case $task in
 list)
 	[ "$ids" = snapshots ] || exec ls keys

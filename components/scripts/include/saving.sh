@@ -28,6 +28,17 @@ next_order() {
 # shellcheck disable=SC2153 # from restic.sh
 targets() { head -n "$TARGETS" "$PLACE/places" | awk -v own="$PHONE" -v all="$(wc -l <"$PLACE/places")" '$1 != own || all == 1'; }
 
+# Prints the targets that need a backup and have a damaged snapshot. restic 0.20 can back up to such a place, but not
+# copy to it.
+damaged_targets() {
+	local place url
+	targets | head -n "$COPIES" | while read -r place url; do
+		if contains "$listing" "unread $place: $DAMAGED"; then
+			printf '%s %s\n' "$place" "$url"
+		fi
+	done
+}
+
 write_notes() {
 	local key
 	for key in $NOTED; do
@@ -202,6 +213,7 @@ begin_backup() {
 			pass=''
 		fi
 	done <<-END
+		$(damaged_targets)
 		$(targets)
 	END
 	write_notes

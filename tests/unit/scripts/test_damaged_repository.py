@@ -88,6 +88,18 @@ def test_a_damaged_snapshot_keeps_no_backup_from_the_other_places(phone):
     assert phone.files(VOLUME) == {"photo": b"newer"}
 
 
+def test_a_later_place_with_a_damaged_snapshot_still_gets_backups(phone):
+    phone.configure((NAS, NAS.replace("nas", "attic")))
+    phone.round()
+    (phone.servers / "attic" / VOLUME / "damaged").touch()
+    write(phone.data(VOLUME), {"photo": b"newer"})
+    phone.round()
+    assert "delete the file snapshots/abababab*" in phone.problems()[0].message
+    for place in ("nas", "attic"):
+        phone.off(place)
+        assert phone.files(VOLUME) == {"photo": b"newer"}
+
+
 def test_a_phone_leaves_the_repository_that_another_has_just_made_anew(phone):
     folder = plant(phone, None)
     other = f"""
