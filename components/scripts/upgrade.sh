@@ -12,17 +12,17 @@ UNIT=cloudlet-upgrade
 UNFINISHED=$CLOUDLET_DIR/upgrade-unfinished
 
 waiting() {
+	# Below the time limit of this script, which would hide the cause.
+	LISTS_SECONDS=100
 	printf 'clock=%s\n' "$(date +%s)"
 	release_facts
 	check_packages
 }
 
-# The check ends the report of the old packages at once. It must end well before the time limit of this script, or a
-# slow package server would make the upgrade count as failed.
+# The check ends the report of the old packages at once. It uses the upgrade's lists, so no package server can delay it.
 finish() {
 	rm -f "$UNFINISHED"
-	LISTS_SECONDS=45
-	(check_packages) >/dev/null 2>&1 || true
+	(check_packages cached) >/dev/null 2>&1 || true
 }
 
 # The owner's changed settings stay, because nobody can answer a question here.

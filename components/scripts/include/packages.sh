@@ -9,6 +9,17 @@ LISTS_SECONDS=900
 # quietly COMMAND...: shows what COMMAND printed only if it fails; sets $printed
 quietly() { printed=$("$@" 2>&1 </dev/null) || die "$(printf '%s\n' "$printed" | tail -n 8)"; }
 
+# download_lists COMMAND...: as quietly, with the time limit. BusyBox's timeout ends with the status of SIGTERM.
+download_lists() {
+	local status=0
+	printed=$(bounded "$LISTS_SECONDS" "$@" 2>&1 </dev/null) || status=$?
+	case $status in
+	0) ;;
+	124 | 143) die "the package lists did not arrive within $LISTS_SECONDS s" ;;
+	*) die "$(printf '%s\n' "$printed" | tail -n 8)" ;;
+	esac
+}
+
 # apk keeps the new version of a package whose script failed, and only `apk fix` lists that package.
 # Until then, even a complete simulation fails, with a summary such as `1 error; 900 MiB in 300 packages`.
 simulate_apk() {
@@ -27,10 +38,13 @@ simulate_apk() {
 }
 
 # Only `apk update` fails for an index that it could not renew. A simulation takes the cached one without a word.
-apk_updates() {
-	quietly bounded "$LISTS_SECONDS" apk update --wait 60
+apk_lists() {
+	download_lists apk update --wait 60
 	# Each repository has a line `v3.25.0-12-g1a2b3c [URL]`. Without any, apk succeeds, and finds nothing newer.
 	contains "$printed" ' [' || die "apk has no repository; write one into /etc/apk/repositories"
+}
+
+apk_updates() {
 	quietly simulate_apk
 	# A line is `( 2/14) Upgrading musl (1.2.5-r9 -> 1.2.5-r10)`. Other verbs have one version, and a name may have a @tag.
 	printf '%s\n' "$printed" | sed -n 's/^( *[0-9]*\/[0-9]*) \(.*\) \([^ @]*\)[^ ]* (\(.*\))$/\2 \3 \1/p' | awk '
@@ -39,13 +53,16 @@ apk_updates() {
 		{ print $1, ($3 == "Installing" ? "-" : $2), ($3 == "Purging" ? "-" : $2) }'
 }
 
-apt_updates() {
+apt_lists() {
 	# The steps that install a package take this lock, too, because apt does not wait for that of its lists.
-	quietly bounded "$LISTS_SECONDS" flock /etc/apt env LC_ALL=C apt-get -q -o APT::Update::Error-Mode=any update
+	download_lists flock /etc/apt env LC_ALL=C apt-get -q -o APT::Update::Error-Mode=any update
 	# Each source has a line before this one. Without any, apt succeeds, and finds nothing newer.
 	case $printed in
 	'Reading package lists'*) die "apt has no source; write one into /etc/apt/sources.list" ;;
 	esac
+}
+
+apt_updates() {
 	quietly apt-get -s upgrade --with-new-pkgs
 	# A line is `Inst libc6 [2.41-1] (2.41-2 Debian)`. Conf alone is a package that an earlier upgrade left half installed.
 	printf '%s\n' "$printed" | tr -d '()' | awk '
@@ -54,11 +71,14 @@ apt_updates() {
 		{ print $2, ($1 == "Inst" ? "-" : $3), $3 }'
 }
 
-# Prints the name, the installed version and the next one of each package that an upgrade changes. A missing version is -.
+# list_updates [cached]: prints the name, the installed version and the next one of each package that an upgrade changes.
+# A missing version is -. With `cached`, it downloads no lists.
 list_updates() {
 	if have apk; then
+		[ -n "$1" ] || apk_lists
 		apk_updates
 	elif have apt-get; then
+		[ -n "$1" ] || apt_lists
 		apt_updates
 	else
 		die "the phone has neither apk nor apt-get; upgrade it by hand"
@@ -113,12 +133,12 @@ record_state() {
 # first_error <MESSAGES: apk and apt name the cause first, and end with a summary
 first_error() { awk '!found { line = $0; found = /^(ERROR|WARNING|E|W):/ } END { print line }'; }
 
-# Prints the lines of with_ages, and records them. A failed check keeps the updates that were known.
+# check_packages [cached]: prints the lines of with_ages, and records them. A failed check keeps the updates that were known.
 check_packages() {
 	local now found known error
 	now=$(date +%s)
 	record release "$(release_facts)"
-	if ! found=$(list_updates 2>&1); then
+	if ! found=$(list_updates "${1-}" 2>&1); then
 		known=$(recorded known)
 		[ "${known:-$now}" -le "$now" ] || known=$now
 		error=$(printf '%s\n' "$found" | first_error)

@@ -184,9 +184,22 @@ def test_a_first_check_that_hangs_is_reported(checker):
     checker.look(0)
     (note,) = checker.notes()
     assert "does not know whether it lacks updates" in note
+    assert "(the package lists did not arrive within 900 s)" in note
 
 
-def test_a_check_that_hangs_does_not_fail_a_finished_upgrade(checker):
+def test_a_check_of_a_command_names_its_timeout_before_the_command_gives_up(checker):
     hang(checker.phone)
+    assert "lists did not arrive within" in checker.phone.fails("upgrade.sh", "waiting")
+    assert int((checker.phone.state / "limit").read_text()) < COMMAND_TIMEOUT_SECONDS
+
+
+def test_a_finished_upgrade_forgets_its_updates_without_a_package_server(checker):
+    checker.offer("musl")
+    checker.look(0)
+    checker.look(30 * DAY)
+    assert checker.phone.sh("apk upgrade").returncode == 0
+    checker.phone.write("var/lib/phone/stale-repository", "")
+    checker.phone.calls()
     checker.phone.succeeds("upgrade.sh", "finish")
-    assert int((checker.phone.state / "limit").read_text()) <= COMMAND_TIMEOUT_SECONDS / 2
+    assert not any(call[:2] == ["apk", "update"] for call in checker.phone.calls())
+    assert (checker.kinds(), checker.seen().packages.current_count) == ([], 0)
