@@ -52,7 +52,7 @@ def of_commit(commit: str, record: Mapping[str, Any] | None, *, has_failed: bool
 def with_upgrade(result: RoundResult, status: int) -> RoundResult:
     """Adds the exit code of an upgrade of the phones to a round's result."""
     if status == os.EX_TEMPFAIL:
-        summary = f"{result.summary}; the phones could not be upgraded this time"
+        summary = f"{result.summary}; not all phones could be upgraded this time"
         return RoundResult(status=result.status or status, summary=summary)
     if status:
         summary = (

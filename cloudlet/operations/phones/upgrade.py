@@ -47,16 +47,18 @@ def upgrade(
     *,
     seconds: float = reboot.TIMEOUT_SECONDS,
     yes: bool = False,
+    checked: Mapping[str, Sequence[str]] | None = None,
 ) -> list[str]:
     """Upgrades each phone that has outdated packages, or only ``phone``; returns their names.
 
     A phone may take ``seconds`` for its reboot. Each one is drained first, and the next one waits
-    until the services run again.
+    until the services run again. With ``checked``, which has each phone's outdated packages, only
+    those phones are upgraded, and they do not check again.
 
     Raises:
         OperationError: a phone is not ready before the start, or is unhealthy after its upgrade.
     """
-    chosen = [lab.host(phone).name] if phone else list(lab.hosts)
+    chosen = [lab.host(phone).name] if phone else list(lab.hosts if checked is None else checked)
     short = services_lacking_tasks(lab)
     done: list[str] = []
     asked = yes
@@ -65,7 +67,7 @@ def upgrade(
     for name in order([nodes[name] for name in chosen], unfinished):
         # Read again: the previous phone may have been the leader, or a service may have moved.
         node = members(lab)[name]
-        new = packages.upgradable(lab.host(name))
+        new = packages.upgradable(lab.host(name)) if checked is None else checked[name]
         if not new and name not in unfinished:
             echo(f"{name}: nothing to upgrade")
             continue

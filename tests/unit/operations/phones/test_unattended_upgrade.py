@@ -1,15 +1,16 @@
 """`upgrade --list` changes nothing, and `upgrade --unattended` begins only in a healthy lab."""
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
 from cloudlet import cli
 from cloudlet.cli import prepare
 from cloudlet.operations.lifecycle import obstacles
-from cloudlet.operations.phones import packages, upgrade
+from cloudlet.operations.phones import packages, unattended_upgrade, upgrade
 from cloudlet.operations.volumes.mounted import VolumeInventory
-from components.phones.packages import Update
+from components.phones.packages import PackageRecord, Update
 from components.remote.ssh import PhoneError
 from tests.unit.operations.phones.test_upgrade import held, phones, steps  # noqa: F401  (a fixture)
 
@@ -17,14 +18,21 @@ from tests.unit.operations.phones.test_upgrade import held, phones, steps  # noq
 @pytest.fixture
 def lab(phones, monkeypatch):  # noqa: F811
     def check(host):
+        phones.checked.append(host.name)
         if isinstance(names := phones.new[host.name], PhoneError):
             raise names
         return packages.Check(
             updates=[Update(name=name, installed="1", available="2", days=31) for name in names]
         )
 
-    phones.locked_by = ""
+    def survey(_host):
+        record = PackageRecord(count=0, pending_days=0, unchecked_days=phones.unchecked_days)
+        return SimpleNamespace(packages=record)
+
+    phones.locked_by, phones.checked, phones.unchecked_days = "", [], 0
     monkeypatch.setattr(packages, "check", check)
+    monkeypatch.setattr(packages, "upgradable", lambda host: [u.name for u in check(host).updates])
+    monkeypatch.setattr(unattended_upgrade, "survey", survey)
     monkeypatch.setattr(obstacles, "other_run", lambda _: phones.locked_by)
     monkeypatch.setattr(obstacles, "no_manager", lambda _: "")
     for name in ("lab", "reach"):
@@ -49,6 +57,16 @@ def test_only_outdated_phones_are_upgraded_and_one_at_a_time(lab):
     lab.new |= {"phone-2": [], "phone-3": []}
     assert cli.main(["upgrade", "--unattended"]) == 0
     assert lab.log == [*steps("phone-4"), *steps("phone-1")]
+    assert sorted(lab.checked) == [*lab.new]
+
+
+@pytest.mark.parametrize(("days", "status"), [(29, 75), (30, 1)])
+def test_a_phone_that_cannot_check_keeps_no_other_from_its_updates(lab, capsys, days, status):
+    lab.new |= {"phone-2": PhoneError("phone-2: DNS error"), "phone-3": []}
+    lab.unchecked_days = days
+    assert cli.main(["upgrade", "--unattended"]) == status
+    assert lab.log == [*steps("phone-4"), *steps("phone-1")]
+    assert "phone-2: DNS error" in capsys.readouterr().err
 
 
 def change_node(lab, **changes):
@@ -60,7 +78,7 @@ def change_node(lab, **changes):
     [
         (lambda lab: setattr(lab, "locked_by", "anna is changing"), 75, "anna"),
         (lambda lab: change_node(lab, state="down"), 75, "phone-2 is down"),
-        (lambda lab: lab.new.update({"phone-1": PhoneError("DNS error")}), 75, "DNS error"),
+        (lambda lab: lab.new.update(dict.fromkeys(lab.new, PhoneError("DNS"))), 75, "DNS"),
         (lambda lab: setattr(lab, "short", [{"web"}]), 75, "web lacks tasks"),
         (lambda lab: change_node(lab, availability="drain"), 1, "somebody has drained it"),
         (lambda lab: lab.marked.add("phone-2"), 1, "phone-2 has an unfinished upgrade"),
