@@ -97,15 +97,22 @@ def send(lab: RecordedLab, echo: Callable[[str], None]) -> None:
             f"destination. To correct it, run `{set_secret('ALERTS_TO')}` and `{hint('up')}`"
         )
     echo("The destination has accepted the test alert.")
-    if not wait_until(
-        lambda: '"LabLives"' in alertmanager.ask("api/v2/alerts"),
-        PROMETHEUS_TIMEOUT_SECONDS,
-        every=3,
-    ):
+    _await_prometheus(alertmanager, echo)
+
+
+def _await_prometheus(alertmanager: _Alertmanager, echo: Callable[[str], None]) -> None:
+    def is_heard() -> bool:
+        return '"LabLives"' in alertmanager.ask("api/v2/alerts")
+
+    if is_heard():
+        return
+    echo(f"Waiting up to {PROMETHEUS_TIMEOUT_SECONDS:.0f} s for Prometheus, which raises alerts.")
+    if not wait_until(is_heard, PROMETHEUS_TIMEOUT_SECONDS, every=3):
         raise OperationError(
             f"{alertmanager.service} hears nothing from Prometheus, so you get no real alert; "
             f"`{hint('status')}` shows whether Prometheus runs"
         )
+    echo("Prometheus is connected.")
 
 
 def _find(lab: RecordedLab) -> tuple[_Alertmanager, _Requests]:

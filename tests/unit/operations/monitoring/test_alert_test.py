@@ -79,6 +79,18 @@ def test_each_test_is_a_new_alert_that_names_the_lab(alertmanager, outcome):
     assert "school" in first["annotations"]["summary"]
 
 
+def test_a_wait_for_prometheus_is_announced(alertmanager, monkeypatch):
+    def wait_until(is_heard, *_, **__):
+        alertmanager.active = ["LabLives"]
+        return is_heard()
+
+    alertmanager.active = []
+    monkeypatch.setattr(alert_test, "wait_until", wait_until)
+    _, waiting, end = alertmanager.send()
+    assert waiting.startswith("Waiting up to 150 s for Prometheus")
+    assert end == "Prometheus is connected."
+
+
 def test_a_refused_alert_fails_with_the_reason_but_not_the_secret_address(alertmanager):
     alertmanager.outcome = (1, 1)
     with pytest.raises(
