@@ -1,7 +1,7 @@
 """Says in `status` which phones limit their charge, and why the others do not. Does no I/O."""
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
 from components.phones.battery import FULL, ChargeLimit, LimitState
 from components.phones.survey import Survey
@@ -11,12 +11,13 @@ _ADVICE = "docs/start/hardware.md#a-phone-without-a-limit"
 _USE_A_TIMER = f"a full battery can swell, so put the charger on a timer plug ({_ADVICE})"
 
 
-def notes(wanted: int, surveys: Mapping[str, Survey]) -> list[str]:
-    """Returns one note for all phones in the same state. ``wanted`` is the configured ceiling."""
+def notes(wanted: int, surveys: Mapping[str, Survey], simulated: Collection[str] = ()) -> list[str]:
+    """Returns one note for all phones in the same state. ``wanted`` is the configured ceiling.
+    ``simulated`` names the phones without a real battery, which needs no limit."""
     phones: dict[ChargeLimit, list[str]] = defaultdict(list)
     for name, seen in surveys.items():
         limit = seen.charge_limit
-        if limit and min(limit.ceiling, wanted) < FULL:
+        if limit and name not in simulated and min(limit.ceiling, wanted) < FULL:
             phones[limit].append(name)
     return [f"{', '.join(names)}: {_describe(limit)}" for limit, names in phones.items()]
 

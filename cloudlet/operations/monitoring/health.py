@@ -21,6 +21,7 @@ from cloudlet.operations.volumes import conflicts
 from components.history import store
 from components.history.record import History
 from components.project.hints import hint
+from components.project.selection import SIMULATED_NETWORKS
 from components.remote.parallel import in_background
 from components.remote.ssh import PhoneError
 from components.state.phones import DeployedPhone
@@ -326,6 +327,11 @@ def notes(seen: HealthReport) -> list[str]:
         for service in (seen.running or running.NOTHING).services
         if service.is_stopped
     }
+    simulated = [
+        name
+        for name, phone in seen.lab.configured.phones.items()
+        if phone.address.startswith(SIMULATED_NETWORKS)
+    ]
     return [
         *(
             f"{stack} is stopped; `{hint('start', app=stack)}` starts it"
@@ -337,7 +343,7 @@ def notes(seen: HealthReport) -> list[str]:
         ),
         *one_off_place.notes(seen.running or running.NOTHING),
         *foreign.note(service.name for service in unmanaged),
-        *charge_limits.notes(seen.lab.configured.battery.ceiling, seen.cluster.surveys),
+        *charge_limits.notes(seen.lab.configured.battery.ceiling, seen.cluster.surveys, simulated),
         *phone_problems.unproven_probes(seen.cluster),
         *package_problems.notes(seen.cluster.surveys),
         *(comparison.message() for comparison in seen.compared if not comparison.newer),

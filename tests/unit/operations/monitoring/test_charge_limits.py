@@ -36,3 +36,8 @@ def test_a_phone_without_a_battery_is_not_mentioned():
 def test_without_a_ceiling_only_a_phone_that_still_has_one_is_mentioned():
     said = notes(100, phones("100 no-switch", "100 off", "70 proven"))
     assert said == ["phone-3: charging stops at 70 %"]
+
+
+def test_a_simulated_phone_gets_no_advice_for_its_battery():
+    (line,) = notes(80, phones("100 no-switch", "100 no-switch"), simulated=["phone-1"])
+    assert line.startswith("phone-2: ")
