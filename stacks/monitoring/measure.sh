@@ -64,10 +64,11 @@ flash_worn() {
 }
 
 # Docker knows the addresses of all tasks of a service. A phone that misses some of node exporter's
-# tasks does not find services on those phones.
+# tasks does not find services on those phones. Sets $phones.
 phones_found() {
-	nslookup tasks.node-exporter 127.0.0.11 2>/dev/null |
-		awk '/^Name/ { found = 1 } found && /^Address/ { n++ } END { print "cloudlet_phones_found", n + 0 }'
+	phones=$(nslookup tasks.node-exporter 127.0.0.11 2>/dev/null |
+		awk '/^Name/ { found = 1 } found && /^Address/ { n++ } END { print n + 0 }')
+	echo "cloudlet_phones_found $phones"
 }
 
 # copy_failure NAME. The phone's own reason may quote restic or a backup command, and so a password or a file's name.
@@ -209,12 +210,13 @@ report_page() {
 	[ -z "$4" ] || echo "cloudlet_page_status{page=\"$1\",on=\"$2\",service=\"$3\"} $4"
 }
 
+# After phones_found.
 pages_answer() {
 	own=$(cat /host/var/lib/cloudlet/name 2>/dev/null)
 	pages | while read -r phone address service port title; do
 		status=$(http_status 5 "http://$address:$port/")
-		# Only a different phone can tell whether the network reaches the page.
-		if [ "$phone" = "$own" ]; then
+		# A different phone can tell better whether the network reaches the page.
+		if [ "$phone" = "$own" ] && [ "$phones" != 1 ]; then
 			report_page "$title" "$phone" "$service" "$status" | sed 1d
 		else
 			report_page "$title" "$phone" "$service" "$status"

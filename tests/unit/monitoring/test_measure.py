@@ -189,6 +189,15 @@ def test_a_phone_reports_what_node_exporter_cannot_see(container: Container) -> 
     ]
 
 
+@pytest.mark.parametrize(("phones", "answers"), [(1, ["0"]), (2, [])])
+def test_only_a_lone_phone_judges_whether_its_own_page_answers(container, phones, answers):
+    container.write("var/lib/cloudlet/name", "phone-3\n")
+    container.program("nmcli", "exit 1")
+    container.program("nslookup", "echo Name: task; echo Address: 10.0.1.2\n" * phones)
+    container.program("wget", f"case $* in *job=*) echo '{answer(TASKS[2])}' ;; *) exit 1 ;; esac")
+    assert [line.split()[-1] for line in measured(container) if "_page_" in line] == answers
+
+
 def test_a_manager_asks_its_own_proxy_for_each_hostname_that_is_not_stopped(container):
     sites = {
         f"{name}.local": [Route(name=name, service=f"{name}_web", port=80, title="")]

@@ -135,6 +135,11 @@ def test_a_refused_test_alert_fails_with_the_reason(lab, told):
     assert told.address not in refused.output
 
 
+def test_the_phone_asks_a_page_at_its_own_port(lab, told):
+    measured = lab.on(PHONE, "docker exec $(docker ps -qf name=node-exp) cat /dev/shm/phone.prom")
+    assert 'page="The last day",on="phone-1",service="monitoring_page"} 200' in measured, measured
+
+
 def test_the_advice_for_an_old_system_works(lab, told):
     by_hand = {"DNS": lambda: lab.on(PHONE, f"rm {STALE}")}
     follow(lab, "packages-unknown", PHONE, "31 days", by_hand=by_hand)
