@@ -14,6 +14,8 @@ RESUME_BELOW=5
 LOWEST_CEILING=25
 # A phone whose charger has not resumed reboots at this charge, which resets the charger. Otherwise it would turn off.
 REBOOT_PERCENT=15
+# The charge may still fall at the first looks after a power cut, so the reboot needs so many in a row with power.
+REBOOT_LOOKS=4
 # A gauge may rise by a few percent without charging.
 NOISE_PERCENT=5
 # Below this voltage, a cell is nearly empty, whatever its gauge says. A figure below the second one is no voltage.
@@ -51,6 +53,7 @@ wrong_charge=''
 stopped_at=''
 # Whether this switch can be tested on a full battery.
 tests_when_full=yes
+powered_looks=0
 pauses=0
 guard_pid=''
 
@@ -233,6 +236,7 @@ stop_charging() {
 	fi
 	stopped_at=$charge
 	same_minutes=0
+	powered_looks=0
 	true >"$OWED"
 	turn_switch "$stop_value"
 }
@@ -288,7 +292,12 @@ is_running_out() {
 
 # Sets $state if the phone should charge again, and does not.
 see_that_it_charges() {
-	if is_running_out && may_have_power; then
+	if may_have_power; then
+		powered_looks=$((powered_looks + 1))
+	else
+		powered_looks=0
+	fi
+	if is_running_out && [ "$powered_looks" -ge "$REBOOT_LOOKS" ]; then
 		rm -f "$OWED"
 		record reboot
 		reboot

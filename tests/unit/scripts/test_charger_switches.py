@@ -152,6 +152,19 @@ def test_a_power_cut_causes_no_reboot_and_does_not_cost_the_limit(booted, driver
     assert (span(phone.run(HOUR)), phone.reboots) == (BAND, 0)
 
 
+@each_kind
+def test_the_last_loss_of_charge_in_a_power_cut_causes_no_reboot(booted, driver):
+    phone = stopped(booted(driver, load=40))
+    phone.is_plugged = phone.has_router = False
+    phone.run_until(lambda: phone.charge < 12)
+    phone.is_plugged = phone.has_router = True
+    # The power returns between two looks, and the gauge follows late.
+    for capacity in ("10", "9", "9", "10"):
+        phone.gauge = {"capacity": capacity}
+        phone.run(60)
+    assert (phone.reboots, phone.state) == (0, LimitState.PROVEN)
+
+
 def test_a_charger_that_does_not_resume_after_a_power_cut_gets_its_reboot(booted):
     phone = stopped(booted(load=40))
     phone.resumes = phone.is_plugged = phone.has_router = False
