@@ -45,6 +45,12 @@ def test_a_probes_name_depends_on_the_password_and_a_locked_login_has_none():
     assert probes(caddyfile(login.LOCKED)) == []
 
 
+@pytest.mark.integration
+def test_status_finds_the_probes_on_a_manager(phone):
+    phone.write("var/lib/cloudlet/names/Caddyfile", text := caddyfile(HASH))
+    assert [tuple(phone.succeeds("page_probes.sh").split())] == probes(text)
+
+
 @pytest.mark.slow
 @pytest.mark.integration
 def test_a_probe_gets_only_the_status_of_the_front_page(caddy, tmp_path):  # noqa: F811
