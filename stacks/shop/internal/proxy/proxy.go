@@ -40,13 +40,22 @@ func Run(ctx context.Context) error {
 // Handler serves the gateway's routes; list is asked for the list of all orders only.
 func Handler(menu, orders, list Caller) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /v1/api/item-types", func(w http.ResponseWriter, r *http.Request) {
+	var routes []string
+	route := func(pattern string, handler http.HandlerFunc) {
+		routes = append(routes, pattern)
+		mux.Handle(pattern, handler)
+	}
+	// The lab links to this address.
+	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
+		serve.JSON(w, http.StatusOK, map[string]any{"routes": routes})
+	})
+	route("GET /v1/api/item-types", func(w http.ResponseWriter, r *http.Request) {
 		relay(w, r, menu, "/item-types", nil, nil)
 	})
-	mux.HandleFunc("GET /v1/api/items-by-types/{types}", func(w http.ResponseWriter, r *http.Request) {
+	route("GET /v1/api/items-by-types/{types}", func(w http.ResponseWriter, r *http.Request) {
 		relay(w, r, menu, "/items-by-types/"+url.PathEscape(r.PathValue("types")), nil, nil)
 	})
-	mux.HandleFunc("POST /v1/api/orders", func(w http.ResponseWriter, r *http.Request) {
+	route("POST /v1/api/orders", func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxOrder))
 		if err != nil {
 			serve.Problem(w, http.StatusBadRequest, 3, "the order could not be read: "+err.Error())
@@ -62,7 +71,7 @@ func Handler(menu, orders, list Caller) http.Handler {
 		}
 		relay(w, r, orders, "/orders", body, http.Header{rpc.OrderID: {id.String()}})
 	})
-	mux.HandleFunc("GET /v1/fulfillment-orders", func(w http.ResponseWriter, r *http.Request) {
+	route("GET /v1/fulfillment-orders", func(w http.ResponseWriter, r *http.Request) {
 		relay(w, r, list, "/orders", nil, nil)
 	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {

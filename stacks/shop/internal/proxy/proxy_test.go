@@ -93,3 +93,13 @@ func TestAnOrderLargerThanTheBoundIsRefused(t *testing.T) {
 		t.Errorf("%d, reached %q", answer.Code, backend.path)
 	}
 }
+
+func TestTheAddressOfTheAPIListsItsRoutes(t *testing.T) {
+	answer := do(&fake{}, http.MethodGet, "/", "")
+	if answer.Code != 200 || !strings.Contains(answer.Body.String(), "GET /v1/api/item-types") {
+		t.Errorf("%d %s", answer.Code, answer.Body)
+	}
+	if answer := do(&fake{}, http.MethodGet, "/other", ""); answer.Code != 404 {
+		t.Errorf("%d %s", answer.Code, answer.Body)
+	}
+}
