@@ -26,12 +26,15 @@ install_docker() {
 	fi
 }
 
-admits_containers() { grep -qsF 'iifname "docker*" accept' "$@"; }
+admits_containers() { grep -qs '^[[:space:]]*iifname "docker\*" accept' "$@"; }
 
 # postmarketOS's firewall rules for Docker come with Docker's package, and are loaded at the next boot only. Until then,
 # a task could not reach a port that its own phone publishes.
 load_package_rules() {
-	if admits_containers "$PACKAGE_RULES" && firewall_drops && ! nft list chain inet filter input | admits_containers; then
+	if ! admits_containers "$PACKAGE_RULES" || ! firewall_drops || ! grep -qs '^[^#]*nftables\.d/' /etc/nftables.nft; then
+		return 0
+	fi
+	if ! nft list chain inet filter input | admits_containers; then
 		nft -f - <"$PACKAGE_RULES" || echo "until the next boot, tasks cannot reach the ports of this phone"
 	fi
 }

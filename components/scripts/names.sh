@@ -12,7 +12,7 @@ RELOAD_DUE=$FOLDER/reload-due
 STARTED_AVAHI=$FOLDER/started-avahi
 NAMES_FIREWALL=/etc/nftables.d/62_cloudlet-names.nft
 NAMES_MARK='names by mDNS'
-# A container reaches its own phone's proxy through the chain input. Docker's package opens that only at the next boot.
+# A container reaches its own phone's proxy through the chain input. Not every firewall has a rule for that.
 OWN_FIREWALL=/etc/nftables.d/63_cloudlet-own-names.nft
 OWN_MARK='names for containers'
 RELOAD_SECONDS=5

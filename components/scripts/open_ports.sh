@@ -21,8 +21,8 @@ has_ssdp() {
 	return 1
 }
 
-# matches ADDRESS PORTS PROXIED PROXIES: prints the condition of each rule. The rule of postmarketOS that lets the
-# phone's own containers in is loaded only at the first boot with Docker.
+# matches ADDRESS PORTS PROXIED PROXIES: prints the condition of each rule. Not every firewall has the rule of
+# postmarketOS that lets the phone's own containers in.
 matches() {
 	local interface network port
 	interface=$(interface_with "$1") || return

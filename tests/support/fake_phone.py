@@ -402,6 +402,8 @@ class FakePhone:
 def wait_for(condition: Callable[[], bool]) -> bool:
     """Whether it comes true within ten seconds."""
     deadline = time.monotonic() + 10
-    while not condition() and time.monotonic() < deadline:
+    while not condition():
+        if time.monotonic() > deadline:
+            return False
         time.sleep(0.05)
-    return condition()
+    return True

@@ -49,7 +49,7 @@ firewall_marks() {
 }
 
 # Whether containers can reach other networks, by our rule or another one. postmarketOS's own rule
-# comes with Docker's package, and is loaded at the next boot only.
+# comes with Docker's package.
 containers_get_out() {
 	local rules
 	rules=$(nft list chain inet filter forward 2>/dev/null) || return 0

@@ -16,6 +16,8 @@ LOWEST_CEILING=25
 REBOOT_PERCENT=15
 # The charge may still fall at the first looks after a power cut, so the reboot needs so many in a row with power.
 REBOOT_LOOKS=4
+# The wifi may be down although the phone has power. At this charge, a needless reboot costs little.
+LAST_CHANCE_PERCENT=4
 # A gauge may rise by a few percent without charging.
 NOISE_PERCENT=5
 # Below this voltage, a cell is nearly empty, whatever its gauge says. A figure below the second one is no voltage.
@@ -68,7 +70,8 @@ pause() {
 # Runs beside the program, and turns charging on if the program hangs, as in a gauge that does not answer.
 guard() {
 	local value parent
-	local last=''
+	# Not empty, because the file is empty while the program writes it.
+	local last=none
 	while :; do
 		sleep "$GUARD_SECONDS"
 		read -r _ _ _ parent _ </proc/self/stat
@@ -290,6 +293,14 @@ is_running_out() {
 		[ "$charge" -le "$REBOOT_PERCENT" ] && [ "$last_charge" -le $((REBOOT_PERCENT + NOISE_PERCENT)) ]
 }
 
+needs_reboot() {
+	is_running_out || return
+	if [ "${switch##*/}" = status ] && [ "$charge" -le "$LAST_CHANCE_PERCENT" ]; then
+		return 0
+	fi
+	[ "$powered_looks" -ge "$REBOOT_LOOKS" ]
+}
+
 # Sets $state if the phone should charge again, and does not.
 see_that_it_charges() {
 	if may_have_power; then
@@ -297,7 +308,7 @@ see_that_it_charges() {
 	else
 		powered_looks=0
 	fi
-	if is_running_out && [ "$powered_looks" -ge "$REBOOT_LOOKS" ]; then
+	if needs_reboot; then
 		rm -f "$OWED"
 		record reboot
 		reboot

@@ -174,6 +174,14 @@ def test_a_charger_that_does_not_resume_after_a_power_cut_gets_its_reboot(booted
     assert (phone.reboots, phone.is_on) == (1, True)
 
 
+def test_a_charger_that_does_not_resume_gets_its_reboot_without_the_wifi(booted):
+    phone = stopped(booted("pmi8998", load=40))
+    phone.resumes = phone.has_router = False
+    phone.run_until(lambda: phone.reboots)
+    phone.run(HOUR / 4)
+    assert (phone.reboots, phone.is_on) == (1, True)
+
+
 @pytest.mark.parametrize(("driver", "reboots"), [("pmi8998", 1), ("smbchg", 0), ("bq24190", 0)])
 def test_a_pulled_cable_does_not_cost_the_limit(booted, driver, reboots):
     """Only a charger that cannot tell a cut input from a missing cable needs the reboot."""
