@@ -13,6 +13,9 @@
 #                              deletes them. Its second line names the places that it cannot read
 #   bring NAME STACK [PHONE [TIME]]
 #                              stages the newest copy, or the one whose time begins so, for `volume_replace.sh commit`
+#   put_over VOLUME PHONE TIME NAME
+#                              as bring, but needs no room: it first gives the idle volume itself these files. NAME is the
+#                              set-aside copy for which update_elsewhere.sh has made that backup
 #   open NAME PHONE TIME       unpacks the paths that begin with ONLY of that copy, and prints their folder. It deletes
 #                              them when standard input ends
 # For another phone's volume, SEEDS and PASSWORDS must come before this text; see include/backup_keys.sh.
@@ -21,6 +24,7 @@
 . include/volumes.sh
 . include/staging.sh
 . include/origins.sh
+. include/duplicate.sh
 
 KEPT=/var/lib/cloudlet-copies/volumes
 # check and open leave so much of the disk to the running services.
@@ -137,13 +141,14 @@ read_tar() {
 	[ "$end" = complete ]
 }
 
-# read_copy SNAPSHOT REPOSITORY BYTES FOLDER: unpacks a copy into an empty folder. $PATTERN limits a first pass to the
-# paths that begin with $ONLY.
+# read_copy SNAPSHOT REPOSITORY BYTES FOLDER [over]: unpacks a copy into an empty folder, or over a folder's files.
+# $PATTERN limits a first pass to the paths that begin with $ONLY.
 read_copy() {
 	kilobytes=$(($3 / 1024))
 	case $1 in
 	*+*)
-		ask_with_any_password "$2" restore --no-lock --sparse --target "$4" ${PATTERN:+--include "$PATTERN"} "${1#*+}:/_data" >&2 &&
+		ask_with_any_password "$2" restore --no-lock --sparse --target "$4" ${PATTERN:+--include "$PATTERN"} \
+			${5:+--delete --overwrite=if-changed} "${1#*+}:/_data" >&2 &&
 			read_tar "$2" "${1%+*}" /changes.tar "$4"
 		;;
 	*) read_tar "$2" "$1" /files.tar "$4" ;;
@@ -229,6 +234,56 @@ bring() {
 	die "the copy of $1 cannot be restored from any place, so the volume did not change"
 }
 
-main() { "$@"; }
+# resized STATE <STATE: prints the entries, except folders, that the first state lacks or has with a different size
+resized() {
+	LC_ALL=C awk "$ENTRIES"'
+	FILENAME == ARGV[1] { old[$3 path_of($0)]; next }
+	!is_folder($1) && !(($3 path_of($0)) in old)' "$1" -
+}
+
+# expose_changes FOLDER STATE: restic deletes files last, when it may have filled the disk, and trusts a file's size and
+# modification time. So this deletes what is surely new, and gives a new time to each other file that may have changed.
+expose_changes() {
+	local state=/dev/null
+	if [ -s "$2" ]; then
+		state=$2
+		state_of "$1" | resized "$state" | as_names | (cd -P "$1" && xargs -0 -r rm -f)
+	fi
+	state_of "$1" | mark_changes "$state" - | LC_ALL=C sed -n '/^+ 8/p' | as_names | (cd -P "$1" && xargs -0 -r touch -c)
+}
+
+put_over() {
+	local owner mode snapshot repository bytes folder
+	volumes=$(volumes_folder)
+	folder=$(idle_folder "$1")
+	choose "$1" "$2" "$3"
+	[ -n "$chosen" ] || die "there is no copy of $1 from $3"
+	need_gnu_tar
+	# No scheduled backup may take the files while only some are back.
+	date +%s >"${folder%/*}/$TRIAL" || true
+	while read -r _ _ owner mode snapshot repository bytes _; do
+		expose_changes "$folder" "$volumes/$4/$SCHEDULED_STATE" </dev/null
+		if (read_copy "$snapshot" "$repository" "$bytes" "$folder" over) </dev/null; then
+			chown "$owner" "$folder"
+			chmod "$mode" "$folder"
+			finish_reading "$folder" "${folder%/*}/$IMAGES"
+			duplicate "$folder" "${folder%/*}" link
+			# The newest backup has the files that this has replaced.
+			mkdir -p "$PLACE/due"
+			touch "$PLACE/due/$1"
+			return
+		fi
+	done <<-END
+		$chosen
+	END
+	die "the old files of $1 cannot be read from any place"
+}
+
+main() {
+	case $1 in
+	put_over) exclusively "$@" ;;
+	*) "$@" ;;
+	esac
+}
 
 main "$@"

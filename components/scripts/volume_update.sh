@@ -15,7 +15,9 @@
 #   volume_update.sh links           prints those names
 #   volume_update.sh overwrite NAME VOLUME PRESENT
 #                                    as `back`, but gives such a bind mount the files at once
-#   volume_update.sh kept            prints NAME PURPOSE STACK for each complete copy that `keep` has made
+#   volume_update.sh kept            prints NAME PURPOSE STACK for each complete copy that `keep` has made, and then PHONE TIME
+#                                    if its files are in a scheduled backup
+#   volume_update.sh lacks NAME      prints `yes` if that copy was given up for lack of room
 #   volume_update.sh back NAME VOLUME PRESENT
 #                                    stages the files of the copy NAME, for `volume_replace.sh commit`. PRESENT is the copy
 #                                    of the volume's present files. Without room, it prints `linked`: then NAME must go
@@ -34,7 +36,6 @@
 . include/pauses.sh
 
 MARK=cloudlet.put-back
-PURPOSE=cloudlet.purpose
 # A copy leaves so much of the disk to the services.
 SPARE_KB=102400
 
@@ -327,9 +328,18 @@ kept() {
 	for own in "$volumes"/*.moved-*; do
 		if is_kept "${own##*/}"; then
 			read -r purpose <"$own/$PURPOSE"
-			echo "${own##*/} $purpose"
+			echo "${own##*/} $purpose$(sed 's/^/ /' "$own/$SCHEDULED" 2>/dev/null)"
 		fi
 	done
+}
+
+lacks() {
+	if ! folder_of "$1" >/dev/null; then
+		confirm_missing "$1"
+		echo yes
+	elif [ -e "$volumes/$1/$SCHEDULED" ] && [ ! -s "$volumes/$1/$SCHEDULED" ]; then
+		echo yes
+	fi
 }
 
 # mark_for_back NAME PRESENT: marks what has changed since the copy NAME
@@ -478,16 +488,6 @@ end_trial() {
 	touch "$LOOK_NOW"
 }
 
-# with_copy NAME COMMAND...: a first pass may take an hour, so it makes only the commands for its own copy wait
-with_copy() {
-	local lock="/run/cloudlet-update.$1"
-	shift
-	{
-		flock 8
-		"$@"
-	} 8>"$lock"
-}
-
 main() {
 	local task="$1"
 	shift
@@ -498,7 +498,7 @@ main() {
 	free) free_disk "$@" ;;
 	end) end_trial "$@" ;;
 	room) free_kb "$volumes" ;;
-	kept | needs | link | links) "$task" "$@" ;;
+	kept | lacks | needs | link | links) "$task" "$@" ;;
 	prepare) with_copy "$2" prepare "$@" ;;
 	keep) with_copy "$2" exclusively keep "$@" ;;
 	drop)

@@ -22,7 +22,7 @@ OLD_WRITES_RETURN = "the rollback sets aside only writes of a later version"
 UPDATE_ENDS = "one more `up` ends an update"
 UNWELL = "it does not run well"
 WATCH_SECONDS = 30
-_TASKS = "needs room prepare keep kept back mark marks drop free end"
+_TASKS = "needs room prepare keep kept lacks back mark marks drop free end"
 _PUT_BACK = SwarmLab.put_back
 
 
@@ -178,6 +178,11 @@ class Updates:
     def _kept(self, phone):
         names = (name for name in phone.volumes.aside if (phone, name) in self._purposes)
         return "".join(f"{name} {self._purposes[phone, name]}\n" for name in names)
+
+    def _lacks(self, phone, _name):
+        """No imitated disk is full."""
+        phone.need_docker()
+        return ""
 
     def _mark(self, phone, _volume, mark):
         """The time of the folder travels with a snapshot, as the mark does."""

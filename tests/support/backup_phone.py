@@ -57,6 +57,7 @@ while [ $# -gt 0 ]; do
 	--password-file) password=$2; shift ;;
 	--new-password-file) new=$2; shift ;;
 	--target) target=$2; shift ;;
+	--delete) deletes=yes ;;
 	--parent=*) parent=${1#*=} ;;
 	--) shift; break ;;
 	--time | --include) shift ;;
@@ -107,7 +108,9 @@ backup)
 	printf '{"time":"%s.5Z","hostname":"%s","tags":["%s"],"id":"%s"}' \\
 		"$($BUSYBOX date -ud "@$(date +%s)" +%FT%T)" "$host" "$(echo "$tag" | sed 's/,/","/g')" \\
 		"$id" >"$id.json" ;;
-restore) tar -C "$target" -xpf "${ids%:*}.tar" ;;
+restore)
+	[ -z "$deletes" ] || find "$target" -mindepth 1 -delete
+	tar -C "$target" -xpf "${ids%:*}.tar" ;;
 copy) cp -r "$there"/*.* "$there/snapshots" . ;;
 forget) for id in $ids; do rm "$id".*; done ;;
 dump) cat "${ids%% *}.tar" ;;

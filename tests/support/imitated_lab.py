@@ -82,7 +82,10 @@ from tests.support.compose_app import ROLLOUT
 
 SERVICE_LABEL = "com.docker.swarm.service.name"
 # The tasks of the phones' scripts with which an update changes something.
-CHANGES = ("write", "keep", "keep_paused", "overwrite", "stage", "commit", "mark", "drop")
+CHANGES = (
+    *("write", "keep", "keep_paused", "overwrite", "put_over"),
+    *("stage", "commit", "mark", "drop"),
+)
 
 
 class KilledError(BaseException):
@@ -147,6 +150,7 @@ class Data:
     stops_filler: bool = False
     purpose: str = ""
     written: int = 0
+    backup: str = ""
 
 
 class Machine:
@@ -157,6 +161,8 @@ class Machine:
         self.volumes, self.staged, self.awaited, self.containers = {}, {}, "", []
         self.unnamed, self.images, self.folders, self.links = {}, set(), {}, {}
         self.real_paths = {}
+        # The scheduled backups that updates have made, by their time; None if the phone makes none.
+        self.backups = None
 
     def script(self, name, *words, settings=None, **_):
         if name == "inventory.sh":
@@ -170,7 +176,8 @@ class Machine:
         if name == "phone_folders.sh":
             states = {key: "filled" if it.rows else "empty" for key, it in self.folders.items()}
             return "\n".join(states.get(it, "missing") for it in words)
-        printed = getattr(self, f"do_{words[0]}")(*words[1:], *(settings or {}).values())
+        prefix = "elsewhere" if name == "update_elsewhere.sh" else "do"
+        printed = getattr(self, f"{prefix}_{words[0]}")(*words[1:], *(settings or {}).values())
         if words[0] in CHANGES:
             self.lab.on_change()
         return printed or ""
@@ -257,7 +264,34 @@ class Machine:
         pass
 
     def do_kept(self):
-        return "".join(f"{key} {it.purpose}\n" for key, it in self.volumes.items() if it.purpose)
+        return "".join(
+            f"{key} {data.purpose} {data.backup and self.phone} {data.backup}\n"
+            for key, data in self.volumes.items()
+            if data.purpose
+        )
+
+    def do_lacks(self, name):
+        return "" if name in self.volumes else "yes"
+
+    def elsewhere_obstacle(self, _volume):
+        return "the lab makes no scheduled backups" if self.backups is None else ""
+
+    def elsewhere_prepare(self, volume):
+        time = _timestamp(self.lab.now())[:19]
+        self.backups[time] = copy.deepcopy(self.volumes[volume])
+        return time
+
+    def elsewhere_keep(self, volume, name, stack, purpose):
+        time, record = self.elsewhere_prepare(volume), self.volumes[volume].record
+        self.volumes[name] = Data(record=record, purpose=f"{purpose} {stack}", backup=time)
+
+    def do_newest(self, _volume, _maker, time):
+        return time if time in self.backups else ""
+
+    def do_put_over(self, volume, _maker, time, _name):
+        self._idle(volume)
+        self.volumes[volume] = copy.deepcopy(self.backups[time])
+        self.do_stage(volume, volume)
 
     def do_stage(self, name, volume, *_):
         self.staged[volume] = replace(copy.deepcopy(self.volumes[name]), purpose="")

@@ -6,7 +6,7 @@ from functools import partial
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
-from cloudlet.operations.volumes import homes, in_place, open_updates, volume_files
+from cloudlet.operations.volumes import homes, in_place, open_updates, update_copies, volume_files
 from cloudlet.operations.volumes.delete import named_copies
 from components.base.sizes import format_size
 from components.project.hints import option_hint
@@ -34,6 +34,8 @@ def put_back(
         lab_homes.scan, lab_homes.hosts, {name.partition(MOVED)[0] for name in names}
     )
     chosen = choose(names, phone, scan)
+    for copy in chosen.values():
+        update_copies.refuse_scheduled(lab_homes.hosts, copy)
     open_updates.refuse_their_copies(lab, [copy.name for copy in chosen.values()])
     moves, at_home = volume_restore.plan_moves(lab, chosen, echo)
     targets = {volume: move.target for move in moves for volume in move.group.volumes}

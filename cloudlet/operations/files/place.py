@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.volumes import conflicts, homes
+from cloudlet.operations.volumes import conflicts, homes, update_copies
 from cloudlet.operations.volumes.delete import named_copies
 from components.compose.folders.data_folders import is_release
 from components.compose.folders.filler import FILLED
@@ -75,6 +75,7 @@ def find(lab: DeployedLab, request: CopyRequest, phone: str) -> CopyTarget:
     if not group and MOVED not in name:
         scan = conflicts.complete(lab, scan, lab_homes.hosts, {name: None})
     copy = choose(name, scan, group, phone, writes=request.is_upload)
+    update_copies.refuse_scheduled(lab_homes.hosts, copy)
     specs = _services(lab_homes, name) if request.is_upload else []
     return CopyTarget(
         host=lab_homes.hosts[copy.phone],

@@ -17,7 +17,6 @@ from components.names import proxy
 from components.project.hints import hint
 from components.services.readiness.verdict import JOB_TIMEOUT_SECONDS
 from components.storage.downgrades.image_history import contrast, is_same_image
-from components.storage.failover import stores
 from components.storage.updates import data, journal, plan, steps, watching
 from components.storage.updates.health import Rules
 from components.storage.updates.swarm_lab import not_rolled_back
@@ -70,7 +69,7 @@ def install(app: RunningLab, update: Update, began: int, *, keeps_data: bool = F
             app.echo(f"warning: that has failed; `{hint('up')}` tries it again")
     places = data.locate(app.lab.hosts, app.manager, made.volumes)
     for volume, phone in (steps.sources(made, places) or {}).items():
-        app.echo(stores.kept_as(steps.copy_name(volume, made.began), phone))
+        app.echo(data.kept_as(app.lab.host(phone), steps.copy_name(volume, made.began)))
     runs = ", ".join(sorted({update.new[name].shown for name in update.changed}))
     back = hint("update", app=app.stack, undo=True)
     app.echo(f"{app.stack} runs {runs}. `{back}` rolls it back. Commit {app.lock_name}")

@@ -17,7 +17,7 @@ from components.storage.volumes import advice, choosing, folder_choice, inventor
 from components.storage.volumes.decision import DataState, VolumeVerdict, successor
 from components.storage.volumes.scan_model import MOVED, Copy, VolumeScan
 
-from . import downtime, homes, open_updates, running_images
+from . import downtime, homes, open_updates, running_images, update_copies
 from .transfer import Move
 
 Print = Callable[[str], None]
@@ -61,6 +61,8 @@ def move(lab: DeployedLab, volume: str, phone: str, echo: Print, *, copy: bool, 
             lab_homes = replace(lab_homes, scan=scan)
             chosen = choice_of(group, volume, phone, scan)
             open_updates.refuse_their_copies(lab, [one.name for one in chosen.values()])
+            for one in chosen.values():
+                update_copies.refuse_scheduled(lab_homes.hosts, one)
             older = running_images.warnings(lab_homes, chosen.values())
             lines = [question(group, chosen, phone, scan), *older]
         if lines := [*lines, *other_word_size(chosen.values(), phone, lab_homes.scan)]:

@@ -3,14 +3,16 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from cloudlet.operations.errors import OperationError
 from components.project.hints import hint
 from components.remote.parallel import query_reachable
 from components.remote.ssh import Host
 from components.storage.downgrades import image_records
 from components.storage.downgrades.version_model import VolumeState
-from components.storage.updates import data
+from components.storage.updates import data, elsewhere
 from components.storage.updates.steps import Purpose
 from components.storage.volumes import advice
+from components.storage.volumes.scan_model import Copy
 
 _REASONS: Mapping[str, str] = {
     Purpose.BEFORE_UPDATE: "the data before an update",
@@ -37,6 +39,12 @@ def find(hosts: Mapping[str, Host]) -> list[UpdateCopy]:
     ]
 
 
+def refuse_scheduled(hosts: Mapping[str, Host], copy: Copy) -> None:
+    """Raises OperationError if the copy only seems empty, because a backup has its files."""
+    if backup := data.scheduled_among(hosts, [copy]).get(copy.name):
+        raise OperationError(elsewhere.describe(copy.name, copy.phone, backup))
+
+
 def _images(state: VolumeState | None) -> list[str]:
     histories = state.record.values() if state else ()
     return sorted({run.image.partition("@")[0] for one in histories for run in one.runs[-1:]})
@@ -51,6 +59,8 @@ def notes(copies: Sequence[UpdateCopy]) -> list[str]:
         reason = _REASONS.get(copy.kept.purpose, "the data of an update")
         origin = f", from {', '.join(copy.images)}" if copy.images else ""
         lines.append(f"{copy.kept.name} is {reason}{origin}.")
+        if backup := copy.kept.scheduled:
+            lines.append(f"{elsewhere.describe(copy.kept.name, copy.kept.phone, backup)}.")
     undoable = {copy.kept.stack for copy in copies if copy.kept.purpose == Purpose.BEFORE_UPDATE}
     for stack in sorted(undoable):
         undo = hint("update", app=stack, undo=True)

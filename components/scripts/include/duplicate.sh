@@ -8,6 +8,9 @@
 # Beside a copy's files: the state that the volume had when it was equal to them. Without it, no later copy builds on them.
 # shellcheck disable=SC2034 # for volume_update.sh and volume_home.sh
 COPIED_STATE=cloudlet.state
+# Beside the files of an update's copy: why it was made, and its stack.
+# shellcheck disable=SC2034 # for volume_update.sh and update_elsewhere.sh
+PURPOSE=cloudlet.purpose
 
 volumes_folder() {
 	local root
@@ -22,6 +25,16 @@ exclusively() {
 	make_room
 	"$@"
 } 9>/run/cloudlet-update
+
+# with_copy NAME COMMAND...: a first pass may take an hour, so it makes only the commands for its own copy wait
+with_copy() {
+	local lock="/run/cloudlet-update.$1"
+	shift
+	{
+		flock 8
+		"$@"
+	} 8>"$lock"
+}
 
 refuse_used() {
 	local containers container

@@ -69,12 +69,15 @@ open_repository() {
 	fi
 }
 
-# plan_retention <COPIES: prints `forget SNAPSHOT` for each copy that need not stay. It also prints `shrank BEFORE AFTER`
+# times_of_updates NAME: prints the times of the volume's backups that stand in for the copies of its updates
+times_of_updates() { cat "$(docker_root '')/volumes/$1".moved-*/"$SCHEDULED" 2>/dev/null | tr '\n' ' '; }
+
+# plan_retention [TIMES_THAT_STAY] <COPIES: prints `forget SNAPSHOT` for each copy that need not stay. It also prints `shrank BEFORE AFTER`
 # with the times of two copies if this phone's volume lost half of its bytes or files between them, and is still that small.
 # Nobody can see here whether a database is damaged, so the first copies of some days, weeks and months stay.
 plan_retention() {
 	# awk gets the copies phone by phone, the newest first. It knows a copy by the number of its line.
-	grep -v '^unread ' | sort -k 2,2 -k 13,13nr -k 1,1r | awk -v keep="$KEEP" -v older="$OLDER" -v own="$PHONE" '
+	grep -v '^unread ' | sort -k 2,2 -k 13,13nr -k 1,1r | awk -v keep="$KEEP" -v older="$OLDER" -v own="$PHONE" -v needed="${1-}" '
 	function is_half(new, old) {
 		return 2 * bytes[new] < bytes[old] + 0 || (files[new] != "-" && 2 * files[new] < files[old] + 0)
 	}
@@ -88,7 +91,7 @@ plan_retention() {
 		id[NR] = $5
 		bytes[NR] = $7
 		files[NR] = $8
-		if (++count[phone] <= keep) stays[NR] = 1
+		if (++count[phone] <= keep || index(needed, substr($1, 1, 19))) stays[NR] = 1
 		day = int($9 / 86400)
 		note_period("day", day)
 		# Day 0 was a Thursday.
@@ -132,7 +135,8 @@ thin_out() {
 	# Backups with a future date stay, as this clock may be the wrong one. Neither they, nor those that next_order could
 	# not read, may push the new one out.
 	verdicts=$(printf '%s\n' "$found" |
-		awk -v latest="$(latest_plausible)" -v order="$order" '$9 + 0 <= latest + 0 && $13 + 0 <= order + 0' | plan_retention)
+		awk -v latest="$(latest_plausible)" -v order="$order" '$9 + 0 <= latest + 0 && $13 + 0 <= order + 0' |
+		plan_retention "$(times_of_updates "${1##*/}")")
 	unwanted=$(printf '%s\n' "$verdicts" | sed -n 's/^forget //p' | tr + ' ')
 	if [ -n "$unwanted$unused" ]; then
 		# shellcheck disable=SC2086 # lists of snapshots

@@ -11,7 +11,7 @@ LONG_PASS_SECONDS=60
 MOST_PASSES=3
 NOTED='volume name folder origin newer order kilobytes fingerprint first first_place pass failed skipped'
 
-# begin_capture, compare and find_partners set these, and the caller $occasion: due, invited or retry.
+# begin_capture, compare and find_partners set these, and the caller $occasion: due, invited, retry or update.
 own_record='' work='' origin='' partners='' foreign='' occasion=due
 
 # fingerprint FOLDER: differs after a change, even if the clock has gone back
@@ -73,7 +73,8 @@ tags() {
 # commander VOLUME: prints the running container in which the volume's backup command runs, if it has both
 commander() {
 	local containers
-	[ -s "$PLACE/commands/$1" ] || return 0
+	# A rollback needs the very files.
+	[ "$occasion" != update ] && [ -s "$PLACE/commands/$1" ] || return 0
 	containers=$(docker ps -q --filter "label=com.docker.swarm.service.name=$(head -n 1 "$PLACE/commands/$1")") || return
 	echo "$containers" | head -n 1
 }
@@ -343,7 +344,7 @@ save() {
 	local stack="$1"
 	local unsaved waiting one
 	shift
-	if [ "$occasion" != retry ]; then
+	if [ "$occasion" = due ] || [ "$occasion" = invited ]; then
 		find_partners "$stack"
 	fi
 	if [ "$occasion" = due ]; then

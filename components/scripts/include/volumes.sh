@@ -30,6 +30,10 @@ TAR_BLOCK=512
 # This file is there while a new version is on trial with the volume, and has the Unix time at which that began.
 # shellcheck disable=SC2034 # for volume_update.sh and copies.sh
 TRIAL=cloudlet.trial
+# An update's copy with this file has no files of its own. It has PHONE TIME of the scheduled backup that has them, or
+# nothing if that did not fit. SCHEDULED_STATE has the state of the volume just before that backup.
+# shellcheck disable=SC2034 # for the scripts of updates and of scheduled backups
+SCHEDULED=cloudlet.scheduled SCHEDULED_STATE=cloudlet.scheduled.state
 # This file makes the scheduled backups look at once what is due.
 # shellcheck disable=SC2034 # likewise
 LOOK_NOW=/run/cloudlet-copies.look

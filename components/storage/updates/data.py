@@ -1,8 +1,8 @@
 """Finds a stack's volumes, backs them up before an update, and restores them in a rollback."""
 
 from collections import Counter
-from collections.abc import Callable, Collection, Mapping, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, replace
 
 from components.base.polling import Deadline, poll
@@ -14,17 +14,25 @@ from components.remote.engine_api import Engine
 from components.remote.parallel import query_reachable
 from components.remote.ssh import Host, PhoneError
 from components.services.specs.docker_spec import stack_of
-from components.storage.failover import standby
+from components.storage.failover import standby, stores
 from components.storage.failover.program.lineage import Generation
 from components.storage.volumes import anonymous_volumes, in_swarm, inventory, on_phones, replacing
 from components.storage.volumes.decision import DataState, decide
 from components.storage.volumes.replacing import SPARE_MB, VolumeReplacement
-from components.storage.volumes.scan_model import MOVED, StoredHomes, VolumeScan
+from components.storage.volumes.scan_model import Copy, StoredHomes, VolumeScan
 
-from . import folders, services
+from . import elsewhere, folders, services
 from .coverage import Coverage
 from .folders import SCRIPT
-from .steps import DataLocations, Purpose, UpdateError, copy_name, purpose_of_new_data, sources
+from .steps import (
+    DataLocations,
+    Purpose,
+    ScheduledCopy,
+    UpdateError,
+    copy_name,
+    purpose_of_new_data,
+    sources,
+)
 
 # After a power cut, a primary phone mounts its failover store within this time.
 MOUNT_TIMEOUT_SECONDS = 60.0
@@ -43,6 +51,7 @@ class KeptCopy:
     phone: str
     purpose: str
     stack: str
+    scheduled: ScheduledCopy | None = None
 
 
 def locate(
@@ -68,8 +77,25 @@ def locate(
         scan = inventory.with_needed_ages(scan, asked, [decide(name, scan) for name in volumes])
         places, closed = _places(scan, volumes)
         if not closed:
-            return replace(places, homes={**places.homes, **folders.homes(asked, bound)})
+            copies = (copy for copy in scan.all_copies if copy.volume in volumes)
+            return replace(
+                places,
+                homes={**places.homes, **folders.homes(asked, bound)},
+                scheduled=scheduled_among(hosts, copies),
+            )
     raise UpdateError(f"{closed}; `{hint('status')}` has the reason")
+
+
+def scheduled_among(hosts: Mapping[str, Host], copies: Iterable[Copy]) -> dict[str, ScheduledCopy]:
+    """Returns those of the set-aside copies whose files are in a scheduled backup, by name. Raises
+    PhoneError."""
+    empty = {(copy.name, copy.phone) for copy in copies if copy.name and copy.is_empty}
+    return {
+        kept.name: kept.scheduled
+        for phone in {phone for _, phone in empty}
+        for kept in _kept_on(hosts[phone])
+        if kept.scheduled and (kept.name, phone) in empty
+    }
 
 
 def _claims(labelled: Mapping[str, Sequence[str]], scan: VolumeScan) -> StoredHomes:
@@ -127,21 +153,21 @@ def find(
     return locate(hosts, manager, [*coverage.volumes, *bound])
 
 
-def volumes_to_back_up(
+def plan_backup(
     hosts: Mapping[str, Host],
     manager: Callable[[], AbstractContextManager[Engine]],
     coverage: Coverage,
-) -> list[str]:
-    """Returns the names of what :func:`find` finds. Raises PhoneError or UpdateError if the stack
-    cannot be safely stopped, or its data cannot be copied."""
+) -> tuple[list[str], list[str]]:
+    """Returns the names of what :func:`find` finds, and those among them that need a scheduled
+    backup for lack of room. Raises PhoneError or UpdateError if the stack cannot be safely stopped,
+    or its data cannot be copied."""
     if coverage.lacking:
         raise UpdateError("; ".join(map(" ".join, coverage.lacking.items())))
     places = find(hosts, manager, coverage)
     if not places.homes:
-        return []
+        return [], []
     check_stop(hosts, manager, coverage.stack, places.homes)
-    _check_room(hosts, coverage.stack, places, "the pre-update backup")
-    return sorted(places.homes)
+    return sorted(places.homes), _fit(hosts, coverage.stack, places, "the pre-update backup")
 
 
 def check_stop(
@@ -173,24 +199,37 @@ def refuse_unnamed(
         ) from None
 
 
-def _check_room(hosts: Mapping[str, Host], stack: str, places: DataLocations, what: str) -> None:
-    """Raises UpdateError unless the disks can hold a copy of the data, and a rollback."""
-    needed, free = Counter[str](), dict[str, int]()
+def _fit(hosts: Mapping[str, Host], stack: str, places: DataLocations, what: str) -> list[str]:
+    """Returns the volumes that need a scheduled backup, so that the disks can hold a copy of the
+    other data, and a rollback. Raises UpdateError if that is not enough."""
+    needed, free, movable = Counter[str](), dict[str, int](), Counter[str]()
     stored, free_in_store = 0, 0
     for volume, home in places.homes.items():
         free[home] = _free_disk(hosts[home])
-        needed[home] += int(_run(hosts[home], "needs", volume)) * _KB
+        size = int(_run(hosts[home], "needs", volume)) * _KB
+        needed[home] += size
         if volume in places.in_stores:
             room = replacing.room(hosts[home], volume)
             # The rollback copies the new version's data out of the store, and the old data into it.
             needed[home] += room.used
             stored, free_in_store = stored + room.used, room.beside
+        elif not folders.is_folder(volume):
+            movable[volume] = size
+    scheduled, obstacles = list[str](), dict[str, str]()
+    for volume, size in movable.most_common():
+        if needed[home := places.homes[volume]] + _SPARE <= free[home]:
+            continue
+        if reason := elsewhere.obstacle(hosts[home], volume):
+            obstacles.setdefault(home, f". {volume} cannot be backed up elsewhere: {reason}")
+        else:
+            scheduled.append(volume)
+            needed[home] -= size
     for home, size in needed.items():
         if size + _SPARE > free[home]:
             raise UpdateError(
                 f"{home} has only {format_size(free[home])} free, but {what} of "
                 f"{stack} needs {format_size(size + _SPARE)}; `{hint('volumes')}` lists old "
-                "copies that you may delete"
+                f"copies that you may delete{obstacles.get(home, '')}"
             )
     if stored > free_in_store:
         raise UpdateError(
@@ -198,15 +237,23 @@ def _check_room(hosts: Mapping[str, Host], stack: str, places: DataLocations, wh
             f"free, but the rollback needs {format_size(stored)}; write a larger size, and run "
             f"`{hint('up')}`"
         )
+    return sorted(scheduled)
 
 
 def check_room_for_rollback(
     hosts: Mapping[str, Host], stack: str, update: Update, places: DataLocations
 ) -> None:
     """Raises UpdateError unless the newer files of the bind mounts fit, and NoRoomError unless the
-    old data fits where hard links cannot bring it."""
+    old data fits where hard links cannot bring it. Also checks the scheduled backups."""
+    scheduled = {
+        volume: places.scheduled[name]
+        for volume in update.volumes
+        if (name := copy_name(volume, update.began)) in places.scheduled
+    }
+    for volume, backup in scheduled.items():
+        elsewhere.check(hosts[places.homes[volume]], volume, backup)
     bound = {name: home for name, home in places.homes.items() if folders.is_folder(name)}
-    _check_room(hosts, stack, DataLocations(homes=bound), "the copy of the newer files")
+    _fit(hosts, stack, DataLocations(homes=bound), "the copy of the newer files")
     replacing.check_room(
         [
             VolumeReplacement(
@@ -216,6 +263,7 @@ def check_room_for_rollback(
                 size=replacing.room(hosts[phone], copy_name(volume, update.began)).used,
             )
             for volume, phone in (sources(update, places) or {}).items()
+            if volume not in scheduled
             if volume in places.in_stores or phone != places.homes[volume]
         ]
     )
@@ -236,7 +284,7 @@ def cancel_rollback(hosts: Mapping[str, Host], update: Update, places: DataLocat
         for name in [copy_name(volume, update.undone)]
         for phone in places.holders.get(name, ())
     ]
-    if any(folders.is_folder(volume) for volume, _, _ in copies):
+    if any(folders.is_folder(volume) or name in places.scheduled for volume, name, _ in copies):
         return False
     for volume, name, host in copies:
         home = hosts[places.homes[volume]]
@@ -281,10 +329,8 @@ def free_disk(host: Host, volumes: Collection[str]) -> None:
 
 def lacks_room(host: Host, name: str) -> bool:
     """Returns whether the phone's disk lacks the room that an update leaves for the services, or
-    has had none for the copy ``name`` of a bind mount."""
-    if _free_disk(host) < _SPARE:
-        return True
-    return folders.is_folder(name.partition(MOVED)[0]) and name not in _run(host, "kept").split()
+    the copy ``name`` was given up for lack of room."""
+    return _free_disk(host) < _SPARE or _run(host, "lacks", name).strip() == "yes"
 
 
 def _free_disk(host: Host) -> int:
@@ -293,12 +339,30 @@ def _free_disk(host: Host) -> int:
 
 def kept_copies(hosts: Mapping[str, Host]) -> list[KeptCopy]:
     """Returns the copies that updates have made, on the phones that answer."""
-    printed = query_reachable(lambda host: on_phones.run(host, SCRIPT, "kept"), hosts)
+    return [copy for copies in query_reachable(_kept_on, hosts).values() for copy in copies]
+
+
+def _kept_on(host: Host) -> list[KeptCopy]:
+    lines = on_phones.run(host, SCRIPT, "kept").splitlines()
     return [
-        KeptCopy(name=name, phone=phone, purpose=purpose, stack=stack)
-        for phone, text in printed.items()
-        for name, purpose, stack in map(str.split, text.splitlines())
+        KeptCopy(
+            name=name,
+            phone=host.name,
+            purpose=purpose,
+            stack=stack,
+            scheduled=ScheduledCopy(maker=backup[0], time=backup[1]) if backup else None,
+        )
+        for name, purpose, stack, *backup in map(str.split, lines)
     ]
+
+
+def kept_as(host: Host, name: str) -> str:
+    """Returns a message that says how to get at the files of an update's copy."""
+    with suppress(PhoneError):
+        for copy in _kept_on(host):
+            if copy.name == name and copy.scheduled:
+                return elsewhere.describe(name, host.name, copy.scheduled)
+    return stores.kept_as(name, host.name)
 
 
 def rolled_back(volume: str, stack: str, home: Host, mark: str) -> VolumeReplacement:

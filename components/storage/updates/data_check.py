@@ -236,7 +236,7 @@ class DataCheck:
         if self._options.updating not in ("", stack) and stack not in self._needed:
             return f"{stack} has a new image, too; `{hint('up')}` installs it", None
         try:
-            volumes = data.volumes_to_back_up(self._site.hosts, self._site.manager, coverage)
+            volumes, scheduled = data.plan_backup(self._site.hosts, self._site.manager, coverage)
         except CloudletError as error:
             return self._without_backup(coverage, changing, verdict, given, str(error)), None
         if not volumes:
@@ -245,7 +245,7 @@ class DataCheck:
         trial = self._trial(spec, planned, self._start_time(stack), volumes, names)
         is_undo = self._is_undoing(stack)
         is_downgrade = is_undo or _goes_back(changing, verdict)
-        trial = replace(trial, is_downgrade=is_downgrade, is_undo=is_undo)
+        trial = replace(trial, scheduled=scheduled, is_downgrade=is_downgrade, is_undo=is_undo)
         if all(
             one.is_built or one.is_sidecar for one in self._new_on_data(stack, planned, verdict)
         ):

@@ -134,7 +134,12 @@ class Installation:
         return self._open(pending)
 
     def _open(self, written: Journal) -> SwarmLab:
-        self._lab = SwarmLab(site=self.site, journal=written, before_old=self.before_old)
+        self._lab = SwarmLab(
+            site=self.site,
+            journal=written,
+            before_old=self.before_old,
+            scheduled=self.plan.scheduled,
+        )
         return self._lab
 
     def _record_images(self) -> None:

@@ -33,6 +33,8 @@ class TrialPlan:
     """See :func:`needs_of`."""
     servers: Sequence[str]
     """See :func:`servers_of`."""
+    scheduled: Sequence[str] = ()
+    """The ``volumes`` that get a scheduled backup, because their phone has no room for a copy."""
     internal: Sequence[str] = ()
     """See :func:`internal_of`."""
     stopping: Sequence[str] | None = None

@@ -22,7 +22,6 @@ from typing import Protocol
 from components.base.errors import CloudletError
 from components.images.versions.update_record import Stage, Update
 from components.project.program_terms import lab_source
-from components.storage.failover import stores
 from components.storage.volumes.scan_model import MOVED
 
 
@@ -49,15 +48,25 @@ class Rollback:
 
 
 @dataclass(frozen=True, kw_only=True)
+class ScheduledCopy:
+    """The scheduled backup, by the phone ``maker``, that has the files of an update's copy."""
+
+    maker: str
+    time: str
+
+
+@dataclass(frozen=True, kw_only=True)
 class DataLocations:
     """The phones that store a stack's data. ``homes`` has the phone with each volume's current
     data, ``holders`` the phones with each pre-update backup, and ``unreachable`` each unreachable
-    phone's error. ``in_stores`` names the volumes that may be replicated for failover."""
+    phone's error. ``in_stores`` names the volumes that may be replicated for failover.
+    ``scheduled`` has the copies for whose files the phone had no room."""
 
     homes: Mapping[str, str]
     holders: Mapping[str, Sequence[str]] = frozendict()
     unreachable: Mapping[str, str] = frozendict()
     in_stores: Collection[str] = ()
+    scheduled: Mapping[str, ScheduledCopy] = frozendict()
 
 
 class Lab(Protocol):
@@ -112,6 +121,10 @@ class Lab(Protocol):
     def lacks_room(self, name: str, phone: str) -> bool:
         """Returns whether the phone's disk has no room for its services beside the copy ``name``,
         or has had none for that copy."""
+        ...
+
+    def kept_as(self, name: str, phone: str) -> str:
+        """Returns a message that says how to get at the files of a copy."""
         ...
 
     def drop(self, name: str, phone: str) -> None:
@@ -264,9 +277,7 @@ def _restore(update: Update, lab: Lab) -> Update:
         for volume in update.volumes:
             name = copy_name(volume, update.undone)
             for phone in places.holders.get(name, ()):
-                lab.echo(
-                    f"{volume} may lack the new version's writes. {stores.kept_as(name, phone)}"
-                )
+                lab.echo(f"{volume} may lack the new version's writes. {lab.kept_as(name, phone)}")
         # The other copies may share their files with the volumes.
         return replace(update, stage=Stage.TRYING, copies={})
     mark, intact = str(update.undone), list[str]()
@@ -308,7 +319,7 @@ def _restart(update: Update, lab: Lab) -> Rollback:
         lab.echo(line)
     if fault:
         for volume, phone in intact.items():
-            lab.echo(stores.kept_as(copy_name(volume, update.began), phone))
+            lab.echo(lab.kept_as(copy_name(volume, update.began), phone))
     else:
         _drop_backups(update, intact, lab)
     lab.close()
@@ -323,7 +334,7 @@ def _set_aside(update: Update, volume: str, lab: Lab, *, may_drop: bool) -> str:
     name, phone = copy_name(volume, update.undone), update.set_aside[volume]
     lacks = f"{volume} lacks the new version's writes."
     if not may_drop:
-        return f"{lacks} {stores.kept_as(name, phone)}"
+        return f"{lacks} {lab.kept_as(name, phone)}"
     with suppress(CloudletError):
         if lab.lacks_room(name, phone):
             lab.drop(name, phone)

@@ -10,11 +10,12 @@ from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host, PhoneError
 from components.storage.downgrades import image_records
+from components.storage.failover import stores
 from components.storage.unfinished.decision import RollOut
 
-from . import data, folders, journal, services
+from . import data, elsewhere, folders, journal, services
 from .journal import Journal
-from .steps import DataLocations, Purpose, Rollback, UpdateError
+from .steps import DataLocations, Purpose, Rollback, ScheduledCopy, UpdateError, copy_name
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -32,11 +33,14 @@ class Site:
 @dataclass(kw_only=True)
 class SwarmLab:
     """Implements :class:`steps.Lab`. A ``journal`` without an owner is not stored yet.
-    ``before_old`` runs when the old data is back, and no service has started on it."""
+    ``before_old`` runs when the old data is back, and no service has started on it.
+    ``scheduled`` is that of the ``TrialPlan``."""
 
     site: Site
     journal: Journal
     before_old: list[Callable[[], None]] = field(default_factory=list[Callable[[], None]])
+    scheduled: Collection[str] = ()
+    _backups: Mapping[str, ScheduledCopy] = frozendict()
 
     def now(self) -> int:
         return self.site.now()
@@ -71,7 +75,15 @@ class SwarmLab:
         places = data.locate(self.site.hosts, self.site.manager, volumes)
         if lost := sorted({*volumes} - places.homes.keys()):
             raise UpdateError(f"no phone has {', '.join(lost)}")
+        self._backups = places.scheduled
         return places
+
+    def _old_backup(self, volume: str) -> ScheduledCopy | None:
+        """Returns the volume's pre-update backup if :meth:`locate` has found a scheduled one."""
+        return self._backups.get(copy_name(volume, self.journal.update.began))
+
+    def _goes_elsewhere(self, volume: str) -> bool:
+        return volume in self.scheduled or self._old_backup(volume) is not None
 
     def stop(self, spared: Collection[str] = ()) -> None:
         if not spared:
@@ -93,15 +105,25 @@ class SwarmLab:
 
     def prepare(self, volume: str, name: str, phone: str, purpose: Purpose) -> None:
         self.check_owner()
-        data.prepare(self.site.hosts[phone], volume, name, self.journal.stack, purpose)
+        if self._goes_elsewhere(volume):
+            self.echo(f"{phone} has no room to copy {volume}, so it makes a scheduled backup")
+            elsewhere.prepare(self.site.hosts[phone], volume)
+        else:
+            data.prepare(self.site.hosts[phone], volume, name, self.journal.stack, purpose)
 
     def keep(self, volume: str, name: str, phone: str, purpose: Purpose) -> None:
         self.check_owner()
-        data.keep(self.site.hosts[phone], volume, name, self.journal.stack, purpose)
+        keep = elsewhere.keep if self._goes_elsewhere(volume) else data.keep
+        keep(self.site.hosts[phone], volume, name, self.journal.stack, purpose)
 
     def keep_paused(self, names: Mapping[str, str], phone: str) -> None:
         self.check_owner()
-        data.keep_paused(self.site.hosts[phone], names, self.journal.stack)
+        host, stack = self.site.hosts[phone], self.journal.stack
+        if local := {key: name for key, name in names.items() if key not in self.scheduled}:
+            data.keep_paused(host, local, stack)
+        # The large volumes come last, so that they have each file that a database names.
+        for volume in (volume for volume in names if volume in self.scheduled):
+            elsewhere.keep(host, volume, names[volume], stack, Purpose.BEFORE_UPDATE)
 
     def kept(self, purpose: Purpose) -> list[tuple[str, str]]:
         return [
@@ -116,7 +138,11 @@ class SwarmLab:
         if folders.is_folder(volume):
             return data.put_folder_back(hosts[home], name, volume, mark, self.echo)
         target = data.rolled_back(volume, self.journal.stack, hosts[home], mark)
-        is_intact = data.put_back(name, hosts[source], target, self.echo)
+        is_intact = True
+        if backup := self._old_backup(volume):
+            elsewhere.put_back(name, backup, target)
+        else:
+            is_intact = data.put_back(name, hosts[source], target, self.echo)
         data.mark(hosts[home], volume, mark)
         return is_intact
 
@@ -132,6 +158,10 @@ class SwarmLab:
 
     def lacks_room(self, name: str, phone: str) -> bool:
         return phone in self.site.hosts and data.lacks_room(self.site.hosts[phone], name)
+
+    def kept_as(self, name: str, phone: str) -> str:
+        host = self.site.hosts.get(phone)
+        return data.kept_as(host, name) if host else stores.kept_as(name, phone)
 
     def drop(self, name: str, phone: str) -> None:
         data.drop(self.site.hosts[phone], name)

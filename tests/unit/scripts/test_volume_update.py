@@ -402,3 +402,13 @@ def test_the_containers_that_fill_the_disk_through_a_bind_mount_are_killed(phone
     phone.program("docker", f"case $* in {listed} {kills} esac\n{_DOCKER}")
     phone.succeeds(SCRIPT, "free", "bind")
     assert (phone.state / "killed").read_text() == "c1\n"
+
+
+def test_only_a_copy_that_is_gone_counts_as_given_up_for_lack_of_room(phone):
+    phone.write("srv/rows", "old")
+    link_and_back_up(phone, "srv")
+    phone.succeeds(SCRIPT, "keep", "bind", "bind.moved-2", "app", "failed-update")
+    # A full disk has left this file empty, so `kept` omits the copy.
+    phone.write(f"{VOLUMES}/bind.moved-2/cloudlet.purpose", "")
+    lacking = [phone.succeeds(SCRIPT, "lacks", f"bind.moved-{number}").strip() for number in (2, 3)]
+    assert lacking == ["", "yes"]

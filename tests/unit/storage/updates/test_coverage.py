@@ -62,6 +62,14 @@ def test_a_rollback_names_no_copy_for_which_the_phone_had_no_room(lab, monkeypat
     assert ("a has no room to keep them" in lab.text, "keeps them in" in lab.text) == (True, False)
 
 
+def test_a_rollback_deletes_no_copy_only_because_the_phone_does_not_list_it(lab, monkeypatch):
+    monkeypatch.setattr(lab.machines["a"], "do_kept", lambda: "")
+    lab.breaks(1)
+    assert (bind(lab, 0), bind(lab, 1)) == (0, 1)
+    kept = [data.schema for data in lab.machines["a"].volumes.values() if "failed" in data.purpose]
+    assert kept == [1]
+
+
 def test_a_folder_that_another_stack_writes_holds_a_new_image_back(lab):
     assert (bind(lab, 0), bind(lab, 0, "z", "/srv/data/films")) == (0, 0)
     assert (bind(lab, 1), lab.data("/srv/data").schema) == (1, 0)

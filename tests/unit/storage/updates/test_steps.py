@@ -220,6 +220,9 @@ class World:
     def lacks_room(self, _name, _phone):
         return False
 
+    def kept_as(self, name, phone):
+        return f"{phone} keeps {name}"
+
     def start_present(self):
         self.start(self.version)
 
