@@ -408,6 +408,11 @@ is_beside_volumes() { [ "$(disk_of "$1")" = "$(disk_of "$(readlink -f "$volumes"
 # overwrite_folder NAME VOLUME PRESENT FOLDER
 overwrite_folder() {
 	local errors
+	if [ ! -s "$volumes/$1/$COPIED_STATE" ] && ! is_beside_volumes "$4"; then
+		# No file of the folder has a line of this state, so all are copied.
+		into "$volumes/$1/$COPIED_STATE.new" state_of "$volumes/$1/_data" || die "the old files of $2 cannot be listed"
+		mv "$volumes/$1/$COPIED_STATE.new" "$volumes/$1/$COPIED_STATE"
+	fi
 	# Without a state, an earlier run may have begun to link the files.
 	if [ -s "$volumes/$1/$COPIED_STATE" ]; then
 		begin_duplicate "$volumes/$3"
@@ -419,8 +424,6 @@ overwrite_folder() {
 		if fits 0 || ! is_beside_volumes "$4"; then
 			die "the old files of $2 cannot be copied; check that its disk is not full ($(echo "$errors" | head -n 1))"
 		fi
-	elif ! is_beside_volumes "$4"; then
-		die "the backup of $2 lacks the list of its files; copy them from the volume $1 to $4 by hand"
 	fi
 	free_for_links "$1" "$2"
 	find "$4/" -mindepth 1 -maxdepth 1 -exec rm -rf {} +

@@ -380,16 +380,18 @@ def test_a_bind_mount_gets_links_to_its_old_files_if_copies_do_not_fit(phone):
     assert described(phone.root / "srv")[0] == before[0]
 
 
-def test_a_backup_without_a_state_empties_no_folder_on_a_different_disk(phone, mount):
+def test_a_backup_without_a_state_returns_to_a_different_disk(phone, mount):
     phone.write("srv/rows", "old")
     mount(("ext4", "srv"))
     link_and_back_up(phone, "srv")
     phone.write("srv/rows", "migrated")
+    phone.write("srv/added", "new")
     phone.succeeds(SCRIPT, "keep", "bind", "bind.moved-2", "app", "failed-update")
     (phone.root / VOLUMES / "bind.moved-1/cloudlet.state").unlink()
-    said = phone.fails(SCRIPT, "overwrite", "bind.moved-1", "bind", "bind.moved-2")
-    assert "copy them from the volume bind.moved-1" in said
-    assert (phone.root / "srv/rows").read_text() == "migrated"
+    assert phone.succeeds(SCRIPT, "overwrite", "bind.moved-1", "bind", "bind.moved-2").split() == []
+    assert {file.name: file.read_text() for file in (phone.root / "srv").iterdir()} == {
+        "rows": "old"
+    }
     assert (folder(phone, "bind.moved-2") / "rows").read_text() == "migrated"
 
 

@@ -104,7 +104,7 @@ def test_an_undo_stops_nothing_if_the_backup_is_gone(lab):
 def test_no_command_takes_the_copy_for_an_empty_one(lab):
     assert lab.deploy(1) == 0
     (copy,) = (copy for copy in inventory.read(lab.hosts["b"]).copies if copy.name)
-    with pytest.raises(OperationError, match="AT=2001-|--at 2001-"):
+    with pytest.raises(OperationError, match=r"AT=2001-|--at 2001-"):
         update_copies.refuse_scheduled(lab.hosts, copy)
 
 
