@@ -1,6 +1,7 @@
 """`cp` over SSH, with the real script in a phone's shell."""
 
 import dataclasses
+import fcntl
 import hashlib
 import math
 import os
@@ -330,6 +331,17 @@ def test_a_power_cut_during_an_overwrite_leaves_all_old_files_or_all_new_ones(
         failover_volumes._finish_swap(own)
     assert facts(wire.volume) == (old if renames == 1 else old | facts(here))
     assert "cloudlet.new.changes" not in wire.beside()
+
+
+def test_the_failover_program_leaves_a_swap_alone_while_cp_is_in_it(tmp_path, monkeypatch):
+    def lock_after_cp(*_):
+        (tmp_path / "cloudlet.new.changes").mkdir()
+        (tmp_path / "cloudlet.new.changes/top").write_text("newer")
+
+    write(tmp_path / "cloudlet.new", {"top": b"old"})
+    monkeypatch.setattr(fcntl, "flock", lock_after_cp)
+    failover_volumes._finish_swap(tmp_path)
+    assert (tmp_path / "_data/top").read_text() == "newer"
 
 
 def test_the_same_command_starts_the_services_that_an_interruption_left_stopped(wire, here):

@@ -5,6 +5,7 @@ it. It is *open* while its folder in the writable btrfs subvolume is mounted ove
 the volume. After a boot, nothing is mounted.
 """
 
+import fcntl
 import os
 import shutil
 import sys
@@ -284,14 +285,30 @@ def _users(volumes: Sequence[str]) -> dict[str, str]:
 
 def _finish_swap(volume: Path) -> None:
     """Completes a replacement of the volume's data folder that was killed halfway."""
-    if not (volume / DATA).is_dir() and (volume / NEW).is_dir():
-        if (volume / NEW_CHANGES).is_dir():
-            _apply_changes(volume.resolve())
-        if (volume / NEW_IMAGES).exists():
-            (volume / NEW_IMAGES).rename(volume / IMAGES)
-        (volume / DATA).unlink(missing_ok=True)
-        (volume / NEW).rename(volume / DATA)
-        (volume / WAITS).unlink(missing_ok=True)
+    if not _is_in_swap(volume):
+        return
+    # A script that is still in the swap holds this lock; see with_swap_lock in volumes.sh.
+    folder = os.open(volume, os.O_RDONLY)
+    try:
+        fcntl.flock(folder, fcntl.LOCK_EX)
+        if _is_in_swap(volume):
+            _end_swap(volume)
+    finally:
+        os.close(folder)
+
+
+def _is_in_swap(volume: Path) -> bool:
+    return not (volume / DATA).is_dir() and (volume / NEW).is_dir()
+
+
+def _end_swap(volume: Path) -> None:
+    if (volume / NEW_CHANGES).is_dir():
+        _apply_changes(volume.resolve())
+    if (volume / NEW_IMAGES).exists():
+        (volume / NEW_IMAGES).rename(volume / IMAGES)
+    (volume / DATA).unlink(missing_ok=True)
+    (volume / NEW).rename(volume / DATA)
+    (volume / WAITS).unlink(missing_ok=True)
 
 
 def _apply_changes(volume: Path) -> None:
