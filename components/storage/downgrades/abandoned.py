@@ -27,11 +27,13 @@ class Lookups:
     ``has_files`` tells whether a service has written files into a folder of a volume.
     ``declared_by`` returns the ``VOLUME`` paths of an image that has run on a volume.
     ``listed`` returns what the phones have in a folder of their own or of a volume.
+    ``phone_named`` returns the phone that a constraint means; empty if that may be any.
     """
 
     has_files: Callable[[str, str], bool | None] = lambda _volume, _folder: None
     declared_by: Callable[[str, str], Collection[str] | None] = lambda _image, _volume: None
     listed: Callable[[DataPath], Listings] = lambda _path: listings.UNKNOWN
+    phone_named: Callable[[str], str] = lambda name: name
 
 
 NO_LOOKUPS = Lookups()
@@ -155,13 +157,19 @@ class _Comparison:
                 return False
             return not after.subpath or bool(self.lookups.has_files(after.source, after.subpath))
         if after.backing is Backing.UNSEEN:
-            return listings.has_arrived(self._listed(before), self._listed(after), after.phone)
+            phone = self.lookups.phone_named(after.phone)
+            return listings.has_arrived(self._last_listed(before), self._listed(after), phone)
         is_mounted = any(path.target == after.target for path in self._paths)
         return is_mounted and after.backing is Backing.GIVEN
 
     def _listed(self, path: DataPath) -> Listings:
         can_list = path.folder or path.backing is Backing.VOLUME
+        path = replace(path, phone=self.lookups.phone_named(path.phone))
         return self.lookups.listed(path) if can_list else listings.UNKNOWN
+
+    def _last_listed(self, before: DataPath) -> Listings:
+        """Other phones may have unrelated files at the path of a service whose file names none."""
+        return self._listed(replace(before, phone=before.phone or self.last.phone))
 
     def _is_stale(self, after: DataPath) -> bool:
         """Whether the service returns to a volume that it has left, as after `git revert`."""
@@ -175,7 +183,7 @@ class _Comparison:
 
     def _has_data(self, before: DataPath, after: DataPath) -> bool:
         if before.backing is Backing.UNSEEN:
-            return listings.has_files(self._listed(before)) is not False
+            return listings.has_files(self._last_listed(before)) is not False
         if self._volume(before).is_empty:
             return False
         # A mirrored folder counts here, since a second volume for it is most likely a mistake.

@@ -1,6 +1,6 @@
 """Converts compose services and Swarm service specs for the downgrade check. Does no I/O."""
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from components.compose import Service, StackSpec, storage
@@ -83,8 +83,11 @@ def described(name: str, service: Service, image: str) -> PlannedService:
     )
 
 
-def deployed(specs: Iterable[ServiceSpec]) -> list[DeployedService]:
-    """Lists the deployed services, except placeholders and services outside any stack."""
+def deployed(
+    specs: Iterable[ServiceSpec], pins: Mapping[str, Sequence[str]] = frozendict()
+) -> list[DeployedService]:
+    """Lists the deployed services, except placeholders and services outside any stack. ``pins``
+    has the phones that meet each constraint with which cloudlet keeps a service on its data."""
     services: list[DeployedService] = []
     for spec in specs:
         labels: Mapping[str, str] = spec.get("Labels") or {}
@@ -92,6 +95,7 @@ def deployed(specs: Iterable[ServiceSpec]) -> list[DeployedService]:
         image, stack = container.get("Image", NO_IMAGE), labels.get(NAMESPACE_LABEL)
         mounts = written_volumes(container)
         if stack and image != NO_IMAGE and not _is_filler(spec["Name"], mounts):
+            phones = {phone for one in constraints_of(spec) for phone in pins.get(one, ())}
             service = DeployedService(
                 service=spec["Name"],
                 stack=stack,
@@ -99,6 +103,7 @@ def deployed(specs: Iterable[ServiceSpec]) -> list[DeployedService]:
                 mounts={**mounts, OTHER_DATA + stack: ""},
                 is_running=spec["Mode"].get("Replicated", {}).get("Replicas") != 0,
                 paths=paths_in(container, named_phone(constraints_of(spec))),
+                phone=min(phones) if len(phones) == 1 else "",
                 is_stopped=OWNER_STOPPED_LABEL in labels and not wants_tasks(spec),
                 is_as_written=is_same_tag(labels.get(IMAGE_LABEL, ""), image),
             )

@@ -1,10 +1,13 @@
 """Reads and writes the files on the phones that list the Docker images that ran on each volume."""
 
+import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from typing import Any
 
+from components.compose.identifiers import FOLDERS_LABEL
+from components.compose.storage import folders_constraint, home_constraint
 from components.images.versions import image_facts
 from components.images.versions.image_facts import Registries
 from components.remote.engine_api import Engine, engine
@@ -27,19 +30,22 @@ from .listings import Listing, Listings
 from .version_model import DeployedService, Downgrade, PlannedService, VersionVerdict, VolumeState
 
 SCRIPT = "image_record.sh"
+_NODE_ID = re.compile("[0-9a-z]{25}")
 
 
 @dataclass(frozen=True, kw_only=True)
 class SwarmView:
     """A snapshot of the swarm, for detecting image downgrades. ``homes`` has the phones that store
     each volume. The ``managers`` record which images ran on other data, such as bind mounts or NFS.
-    Phones that are ``down`` are not contacted, because each would cost a timeout."""
+    Phones that are ``down`` are not contacted, because each would cost a timeout. ``aliases``
+    has the phones' names by their node ids and hostnames."""
 
     homes: Mapping[str, Sequence[str]]
     specs: Sequence[ServiceSpec] = ()
     deployed: Sequence[DeployedService] = ()
     managers: Sequence[str] = ()
     down: Collection[str] = ()
+    aliases: Mapping[str, str] = frozendict()
 
 
 def view_of(manager: Engine) -> SwarmView:
@@ -48,10 +54,19 @@ def view_of(manager: Engine) -> SwarmView:
     # A phone that has rejoined also has its old node.
     alive = [node for node in nodes if node["Status"]["State"] != "down"]
     specs = [service["Spec"] for service in manager.get("/services")]
+    homes, folders = in_swarm.homes(manager), in_swarm.homes(manager, FOLDERS_LABEL)
+    pins = {home_constraint(volume): phones for volume, phones in homes.items()}
+    pins |= {folders_constraint(service): phones for service, phones in folders.items()}
     return SwarmView(
-        homes=in_swarm.homes(manager),
+        homes=homes,
         specs=specs,
-        deployed=downgrade_inputs.deployed(specs),
+        deployed=downgrade_inputs.deployed(specs, pins),
+        aliases={
+            alias.lower(): name_of(node)
+            for node in nodes
+            for alias in (node["ID"], node.get("Description", {}).get("Hostname", ""))
+            if alias
+        },
         managers=sorted(name_of(node) for node in alive if node["Spec"]["Role"] == "manager"),
         down={*map(name_of, nodes)} - {*map(name_of, alive)},
     )
@@ -91,7 +106,10 @@ class LabRecords:
         images = version_check.undecided(pulled, records)
         facts = image_facts.look_up(images, self._hosts, self._registries)
         lookups = Lookups(
-            has_files=self._has_files, declared_by=self._declared_by, listed=cache(self._listed)
+            has_files=self._has_files,
+            declared_by=self._declared_by,
+            listed=cache(self._listed),
+            phone_named=self._phone_named,
         )
         return version_check.check(planned, deployed, volumes, declared, facts, lookups)
 
@@ -128,6 +146,12 @@ class LabRecords:
         holders = self._holders(volume)
         answers = self._ask(ask, holders)
         return any(answers) or (False if len(answers) == len(holders) else None)
+
+    def _phone_named(self, name: str) -> str:
+        if name in self._phones:
+            return name
+        # Each swarm has new node ids, so one from before `down` may have been any phone's.
+        return self.view.aliases.get(name, "" if _NODE_ID.fullmatch(name) else name)
 
     def _listed(self, path: DataPath) -> Listings:
         phones = self._holders(path.source)

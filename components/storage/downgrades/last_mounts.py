@@ -24,6 +24,8 @@ class LastMounts:
     paths: Sequence[DataPath]
     is_deployed: bool = False
     is_retired: bool = False
+    phone: str = ""
+    """See ``DeployedService.phone``."""
 
     @property
     def volumes(self) -> set[str]:
@@ -96,7 +98,9 @@ def _deployed(lab: Surroundings) -> Iterator[LastMounts]:
         histories = (record[one.service] for record in records if one.service in record)
         last_runs = (run for history in histories for run in history.runs[-1:])
         image = one.image or next((run.image for run in last_runs), "")
-        yield LastMounts(service=one.service, image=image, paths=paths_of(one), is_deployed=True)
+        yield LastMounts(
+            service=one.service, image=image, paths=paths_of(one), is_deployed=True, phone=one.phone
+        )
 
 
 def _recorded(service: PlannedService, lab: Surroundings) -> Iterator[LastMounts]:

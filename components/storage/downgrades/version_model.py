@@ -55,6 +55,8 @@ class DeployedService:
     is_as_written: bool = False
     paths: tuple[DataPath, ...] = ()
     """All its mounts."""
+    phone: str = ""
+    """The phone to which cloudlet has pinned it, if any."""
     is_stopped: bool = False
     """Whether `up` has deployed it without tasks, because its stack has ``stopped``."""
 

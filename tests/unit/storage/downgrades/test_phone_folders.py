@@ -4,6 +4,8 @@ from unittest.mock import Mock
 
 import pytest
 
+from components.compose.identifiers import FOLDERS_LABEL
+from components.compose.storage import folders_constraint
 from components.remote.ssh import UnreachableError
 from components.services.specs import disk_marks
 from components.stacks import data_warnings
@@ -170,6 +172,49 @@ def test_a_first_constraint_moves_no_service_to_a_bad_copy(lab, files, written):
     start(lab)
     fill(lab, OLD, files, written, phone="b")
     assert lab.deploy(bind(OLD), **on("b")) == 1
+
+
+def pin_by_folders(lab, phone="a"):
+    """Labels the phone, as `up` does for a service whose file names none."""
+    node, wanted = lab.machines["a"]._node, lab._wanted
+
+    def labelled(name):
+        found = node(name)
+        if name == phone:
+            found["Spec"]["Labels"][f"{FOLDERS_LABEL}x_web"] = "true"
+        return found
+
+    def constrained(spec, service):
+        sent = wanted(spec, service)
+        if service.pinned_folders:
+            sent["TaskTemplate"]["Placement"] = {"Constraints": [folders_constraint("x_web")]}
+        return sent
+
+    lab.machines["a"]._node, lab._wanted = labelled, constrained
+
+
+def test_a_first_constraint_moves_no_service_to_the_files_of_another_stack(lab):
+    pin_by_folders(lab)
+    start(lab)
+    fill(lab, OLD, {"of another stack"}, written=9, phone="b")
+    assert (lab.deploy(bind(OLD), **on("b")), lab.deploy(bind(OLD), **on("a"))) == (1, 0)
+
+
+def test_only_the_phone_of_an_unconstrained_service_needs_the_copy(lab):
+    pin_by_folders(lab)
+    start(lab)
+    fill(lab, OLD, {"of another stack"}, written=9, phone="b")
+    fill(lab, NEW, FILES, written=5)
+    assert lab.deploy(bind(NEW)) == 0
+
+
+@pytest.mark.parametrize(("files", "is_held"), [(FILES, False), ({"unrelated"}, True)])
+@pytest.mark.parametrize("is_by_id_now", [False, True])
+def test_a_node_id_names_a_phone_as_its_label_does(lab, files, is_held, is_by_id_now):
+    by_id = {"placement": {"constraints": ["node.id == id-a"]}}
+    start(lab, **by_id)
+    fill(lab, NEW, files, written=9)
+    assert lab.deploy(bind(NEW), **(by_id if is_by_id_now else on("a"))) == is_held
 
 
 def test_a_constraint_for_the_folders_own_phone_may_come_and_go(lab):
