@@ -115,7 +115,7 @@ def restore_with_images(
     stack, lab = app.stack, app.lab
     if app.own_lock().update or journals.pending(app):
         raise OperationError(lock_file.unfinished(stack))
-    volumes, uncopied = rollback.written_data(stack, app.specs)
+    volumes, uncopied = rollback.data_of(app)
     saved = {
         volume.name: volume
         for volume in backup.volumes

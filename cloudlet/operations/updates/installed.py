@@ -87,7 +87,7 @@ def last_update_of(app: RunningLab, only: str = "") -> Update | None:
     known = stack_lock.last_update
     known = known if known and only in ("", *known.changed) else None
     others = (spec for name, spec in app.specs.items() if name != app.stack)
-    shared = {
+    shared = app.unread_mounts() | {
         mount.source for spec in others for one in spec.services.values() for mount in one.mounts
     }
     update = on_phones(app, images, volumes, shared, only)

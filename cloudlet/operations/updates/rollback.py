@@ -25,9 +25,17 @@ from .running_lab import RunningLab, RunningStack
 from .versions import Offer
 
 
-def written_data(stack: str, specs: Mapping[str, StackSpec]) -> tuple[list[str], list[str]]:
+def data_of(app: RunningLab) -> tuple[list[str], list[str]]:
+    """Returns the stack's :func:`written_data`."""
+    return written_data(app.stack, app.specs, app.unread_mounts())
+
+
+def written_data(
+    stack: str, specs: Mapping[str, StackSpec], unread: Collection[str] = ()
+) -> tuple[list[str], list[str]]:
     """Returns two lists of the volumes and host paths that the Swarm stack may write: its own ones
-    that have a primary phone, and those that have none or are shared with other stacks."""
+    that have a primary phone, and those that have none or are shared with other stacks.
+    ``unread`` has the mounts of the stacks that ``specs`` lacks."""
     own_services = specs[stack].services.values()
     others = [
         service for name in specs if name != stack for service in specs[name].services.values()
@@ -45,7 +53,7 @@ def written_data(stack: str, specs: Mapping[str, StackSpec]) -> tuple[list[str],
         for mount in one.mounts
         if mount.source not in one.pinned_volumes
     }
-    shared = {mount.source for service in others for mount in service.mounts}
+    shared = {*unread, *(mount.source for service in others for mount in service.mounts)}
     return sorted(written - unpinned - shared), sorted(written & (unpinned | shared))
 
 
@@ -138,7 +146,7 @@ def check_users(app: RunningStack, update: Update) -> None:
 
 def check_volumes(app: RunningLab, update: Update) -> None:
     """Raises OperationError if the stack's volumes have changed so that a rollback is unsafe."""
-    written = {*written_data(app.stack, app.specs)[0]} & {*Coverage.of(app.spec).volumes}
+    written = {*data_of(app)[0]} & {*Coverage.of(app.spec).volumes}
     if change := changed_volumes(app.spec, update, written, installed.in_files(app)):
         raise OperationError(
             f"{change}, so the old version would not get its old data. First write the images and "
@@ -172,7 +180,7 @@ def _named_volumes(update: Update) -> list[str]:
 
 def uncopied_data(app: RunningLab, update: Update) -> set[str]:
     """Returns the volumes and host paths that the stack may write, and that a rollback leaves."""
-    own, others = written_data(app.stack, app.specs)
+    own, others = data_of(app)
     has_folders = any(map(folders.is_folder, update.volumes))
     copied = [folder.path for folder in Coverage.of(app.spec).folders] if has_folders else []
     return {*own, *others} - {*update.volumes, *copied}

@@ -28,6 +28,8 @@ from components.project.run_options import RunOptions
 from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.swarm_api import any_manager
+from components.services.specs.disk_marks import mounts_of
+from components.services.specs.docker_spec import stack_of
 from components.storage.updates import pulling
 from components.storage.updates.swarm_lab import Site
 
@@ -97,6 +99,15 @@ class RunningLab(RunningStack):
     deploy: Deploy
     seconds: float = WATCH_SECONDS
     is_unattended: bool = False
+
+    def unread_mounts(self) -> set[str]:
+        """Returns the volumes and host paths of the deployed stacks whose files are invalid."""
+        if not (unread := {*self.lab.configured.stacks} - self.specs.keys()):
+            return set()
+        with self.manager() as manager:
+            specs = [service["Spec"] for service in manager.get("/services")]
+        others = (spec for spec in specs if stack_of(spec) in unread)
+        return {mount.get("Source", "") for spec in others for mount in mounts_of(spec)}
 
     def own_lock(self) -> StackLock:
         return lock.load(self.lab.stack, self.lab.configured).own(self.stack)

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.updates import undo, update
+from cloudlet.operations.updates import rollback, undo, update
 from components.storage.updates.coverage import Coverage
 from components.storage.updates.steps import UpdateError
 from tests.unit.storage.updates.test_plain_up import APP, NEW, OLD, OTHER, Lab
@@ -180,3 +180,14 @@ def test_an_undo_after_a_new_proxy_leaves_the_data_and_the_applications_backup(l
     lab.starts = []
     undo.undo(lab.application("x"), yes=True, service="x_web")
     assert lab.state == OLD
+
+
+def test_a_volume_stays_shared_while_the_file_of_its_other_stack_is_invalid(lab):
+    lab.releases.publish(OTHER)
+    reader = {"image": f"{OTHER}:1.0.0", "volumes": ["same:/data:ro"]}
+    same = {"external": True, "name": "x_data"}
+    lab.stacks["y"] = {"services": {"web": reader}, "volumes": {"same": same}}
+    assert lab.up() == 0
+    app = lab.application("x")
+    alone = replace(app, specs={"x": app.spec})
+    assert rollback.data_of(alone) == rollback.data_of(app) == ([], ["x_data"])
