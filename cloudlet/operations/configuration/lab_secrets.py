@@ -33,6 +33,7 @@ _OF_NAME = re.compile(r"namePasswords\.([a-z0-9](?:[a-z0-9-]{0,28}[a-z0-9])?)")
 _LOGIN = re.compile(r"logins\.([\w.:-]+)\.password")
 _PREVIOUS = re.compile(r"previousSecrets\.([\w.-]+\.[0-9]+)", re.ASCII)
 _KEPT_SETTINGS = ("password", "wifiPassword", backup_passwords.SETTING)
+_SHORTEST_BACKUP_PASSWORD = 12
 _OLD_BACKUP_PASSWORD = f"previousSecrets.{backup_passwords.SETTING}"
 
 
@@ -225,7 +226,14 @@ def _check_name(name: str, known: Sequence[str]) -> None:
 
 
 def _check_value(name: str, value: str) -> None:
-    """Refuses a password with which the lab's config file would no longer load."""
+    """Refuses a password with which the lab's config file would no longer load, or that would
+    leave the backups open to a guess."""
+    if name == backup_passwords.SETTING and len(value) < _SHORTEST_BACKUP_PASSWORD:
+        raise OperationError(
+            f"{name} needs at least {_SHORTEST_BACKUP_PASSWORD} characters, because whoever has a "
+            f"backup can try passwords at will; run `openssl rand -hex 16 | "
+            f"{hint('secret', set=name)}`"
+        )
     if name == "wifiPassword":
         checked(value)
     if _OF_NAME.fullmatch(name):

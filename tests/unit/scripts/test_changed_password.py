@@ -126,7 +126,10 @@ class Owner:
 
     def passwords(self, volume):
         """The password from which each key of the volume's repository derives."""
-        sources = {key_of(volume, password): password for password in ("first", "second", "third")}
+        sources = {
+            key_of(volume, password): password
+            for password in ("first", "the-second-password", "third")
+        }
         keys = [key.read_text().strip() for key in self.phone.servers.glob(f"*/{volume}/keys/*")]
         return sorted(sources.get(key, f"the key {key}") for key in keys)
 
@@ -159,8 +162,8 @@ def owner(tmp_path, monkeypatch):
 @pytest.mark.parametrize("place", [NAS, BUCKET])
 def test_up_changes_the_password_of_every_repository(place, tmp_path, monkeypatch):
     owner = Owner(tmp_path, monkeypatch, place)
-    owner.sets("second")
-    owner.assert_recovers("second")
+    owner.sets("the-second-password")
+    owner.assert_recovers("the-second-password")
 
 
 @pytest.mark.parametrize(
@@ -174,7 +177,7 @@ def test_up_changes_the_password_of_every_repository(place, tmp_path, monkeypatc
 )
 def test_the_backups_open_after_two_changes_while_the_nas_was_off(owner, sets, up, lost):
     owner.phone.off("nas")
-    for password in ("second", "third"):
+    for password in ("the-second-password", "third"):
         getattr(owner, sets)(password)
         getattr(owner, up)()
     (problem,) = owner.status()
@@ -198,27 +201,27 @@ def test_the_backups_open_after_two_changes_while_the_nas_was_off(owner, sets, u
 )
 def test_up_goes_on_whatever_ssh_says_about_a_nas_that_is_off(owner, message, reason):
     (owner.phone.servers / "nas.off").write_text(f"{message}\n")
-    owner.sets("second")
+    owner.sets("the-second-password")
     owner.up()
     (problem,) = owner.status()
     assert reason in problem
 
 
 def test_the_phone_may_be_lost_before_any_up(owner):
-    owner.sets_with_pulumi("second")
+    owner.sets_with_pulumi("the-second-password")
     owner.is_on = False
     owner.plain_up()
     assert "no phone answers" in owner.status()[0]
     owner.loses_phone()
-    owner.assert_recovers("second")
+    owner.assert_recovers("the-second-password")
 
 
 def test_a_password_that_only_a_killed_run_has_deployed_is_kept(owner):
-    owner.sets_with_pulumi("second")
+    owner.sets_with_pulumi("the-second-password")
     owner.plain_up(until="BackupPasswords")
     write(owner.phone.data(PHOTOS), FILES)
     owner.phone.round(seconds=86400)
-    assert owner.passwords(PHOTOS) == ["second"]
+    assert owner.passwords(PHOTOS) == ["the-second-password"]
     owner.sets_with_pulumi("third")
     owner.loses_phone()
     owner.assert_recovers("third")
@@ -226,7 +229,7 @@ def test_a_password_that_only_a_killed_run_has_deployed_is_kept(owner):
 
 def test_git_revert_brings_the_old_password_back(owner):
     committed = owner.laptop.file.read_text()
-    owner.sets("second")
+    owner.sets("the-second-password")
     owner.up()
     owner.laptop.file.write_text(committed)
     owner.loses_phone()
@@ -236,12 +239,12 @@ def test_git_revert_brings_the_old_password_back(owner):
 def test_the_file_gets_the_password_before_a_command_discards_the_state(owner, capsys):
     backup_passwords.keep_deployed(owner.laptop)
     assert "previousSecrets" not in owner.laptop.written
-    owner.sets_with_pulumi("second")
+    owner.sets_with_pulumi("the-second-password")
     backup_passwords.keep_deployed(owner.laptop)
     assert "added previousSecrets.backupPassword.1" in capsys.readouterr().out
     owner.laptop.state.clear()
     owner.loses_phone()
-    owner.assert_recovers("second")
+    owner.assert_recovers("the-second-password")
 
 
 def test_down_writes_the_password_into_the_file_before_it_removes_anything(owner, monkeypatch):
@@ -257,15 +260,15 @@ def test_down_writes_the_password_into_the_file_before_it_removes_anything(owner
     monkeypatch.setattr(real_phones, "is_disposable", lambda _: True)
     monkeypatch.setattr(lifecycle, "has_state", lambda _: True)
     monkeypatch.setattr(lifecycle, "down", destroy)
-    owner.sets_with_pulumi("second")
+    owner.sets_with_pulumi("the-second-password")
     assert down.run.callback(yes=True, verbose=False, stack="school") == 0
-    owner.assert_recovers("second")
+    owner.assert_recovers("the-second-password")
 
 
 def test_a_destination_that_was_not_listed_during_the_change_opens_after_down(owner):
     with owner.laptop.changing():
         owner.laptop.set_all({"cloudlet:backup.to[0]": "sftp://me@attic/copies"})
-    owner.sets_with_pulumi("second")
+    owner.sets_with_pulumi("the-second-password")
     owner.up()
     assert (owner.status(), owner.passwords(PHOTOS)) == ([], ["first"])
     backup_passwords.keep_deployed(owner.laptop)
@@ -273,14 +276,14 @@ def test_a_destination_that_was_not_listed_during_the_change_opens_after_down(ow
 
 
 def test_a_file_that_only_pulumi_can_read_gets_the_password_too(owner):
-    owner.sets_with_pulumi("second")
+    owner.sets_with_pulumi("the-second-password")
     owner.laptop.file.write_text(f"{owner.laptop.file.read_text()}environment: [school]\n")
     backup_passwords.keep_deployed(owner.laptop)
     assert lab_secrets.get(owner.laptop, "previousSecrets.backupPassword.1") == "first"
 
 
 def changed_by_an_older_release(owner):
-    owner.sets_with_pulumi("second")
+    owner.sets_with_pulumi("the-second-password")
     shutil.rmtree(owner.phone.fake.root / PLACE / "keys")
     for key in owner.phone.servers.glob("*/*/keys/*"):
         key.write_text("first\n")
@@ -288,7 +291,7 @@ def changed_by_an_older_release(owner):
     owner.phone.fake.write(f"{PLACE}/password", "second\n")
     state = owner.laptop.state
     del state["BackupPasswords"], state["Copies"]["previous_passwords"]
-    state["Copies"] |= {"password": "second", "scripts": "older"}
+    state["Copies"] |= {"password": "the-second-password", "scripts": "older"}
 
 
 def test_an_upgrade_saves_the_password_that_only_the_phone_has(owner):
@@ -297,28 +300,28 @@ def test_an_upgrade_saves_the_password_that_only_the_phone_has(owner):
     owner.up()
     owner.loses_phone()
     owner.laptop.state.clear()
-    owner.assert_recovers("second")
+    owner.assert_recovers("the-second-password")
 
 
 def test_the_owner_can_enter_a_password_that_nothing_has_kept(owner):
     changed_by_an_older_release(owner)
     owner.loses_phone()
     owner.up()
-    assert "the password is wrong" in owner.phone.backups(PHOTOS, ["second"]).unread[0]
+    assert "the password is wrong" in owner.phone.backups(PHOTOS, ["the-second-password"]).unread[0]
     owner.sets("a wrong guess", "previousSecrets.backupPassword")
     owner.up()
     warnings = [*backup_status.with_unknown_password(owner.laptop.resources())]
     assert f"no known password opens the backups of {PHOTOS} on nas" in warnings[0]
     assert (owner.status(), owner.up()) == ([], [])
     owner.sets("first", "previousSecrets.backupPassword")
-    owner.assert_recovers("second")
+    owner.assert_recovers("the-second-password")
     assert PHOTOS not in " ".join(backup_status.with_unknown_password(owner.laptop.resources()))
 
 
 def test_a_locked_repository_is_named_and_restored_with_its_old_password(owner):
     lock = owner.phone.servers / "nas" / PHOTOS / "lock"
     lock.touch()
-    owner.sets("second")
+    owner.sets("the-second-password")
     owner.loses_phone()
     owner.up()
     (problem,) = owner.status()
@@ -326,30 +329,33 @@ def test_a_locked_repository_is_named_and_restored_with_its_old_password(owner):
     assert owner.passwords(PHOTOS) == ["first"]
     assert owner.phone.fake.succeeds("read_copies.sh", "check", PHOTOS).split()[0] == "1"
     lock.unlink()
-    owner.assert_recovers("second")
+    owner.assert_recovers("the-second-password")
 
 
 def test_a_power_cut_during_the_change_leaves_no_old_key(owner):
-    owner.sets("second")
-    owner.adds_key(PHOTOS, "second")
+    owner.sets("the-second-password")
+    owner.adds_key(PHOTOS, "the-second-password")
     owner.up()
-    assert owner.passwords(PHOTOS) == ["second", "second"]
+    assert owner.passwords(PHOTOS) == ["the-second-password", "the-second-password"]
 
 
 def test_a_password_that_has_two_keys_is_revoked_completely(owner):
     owner.adds_key(PHOTOS, "first")
-    owner.sets("second")
+    owner.sets("the-second-password")
     owner.up()
-    assert owner.passwords(PHOTOS) == ["second", "second"]
+    assert owner.passwords(PHOTOS) == ["the-second-password", "the-second-password"]
 
 
 def test_another_labs_backups_in_the_same_folder_keep_their_password(owner):
     nas = owner.phone.servers / "nas"
     shutil.copytree(nas / PHOTOS, nas / "their_data", ignore=lambda *_: ["keys"])
     owner.adds_key("their_data", "first")
-    owner.sets("second")
+    owner.sets("the-second-password")
     owner.up()
-    assert (owner.passwords(PHOTOS), owner.passwords("their_data")) == (["second"], ["first"])
+    assert (owner.passwords(PHOTOS), owner.passwords("their_data")) == (
+        ["the-second-password"],
+        ["first"],
+    )
     (warning,) = backup_status.with_unknown_password(owner.laptop.resources())
     assert "the backups of their_data on nas keep their password" in warning
     assert (owner.status(), owner.up()) == ([], [])
@@ -357,7 +363,7 @@ def test_another_labs_backups_in_the_same_folder_keep_their_password(owner):
 
 @pytest.mark.parametrize("has_old_key", [False, True])
 def test_backups_of_an_unknown_volume_are_named_only_if_they_keep_an_old_key(owner, has_old_key):
-    owner.sets("second")
+    owner.sets("the-second-password")
     owner.up()
     if has_old_key:
         owner.adds_key(REMOVED, "first")
@@ -384,7 +390,7 @@ def test_a_removed_stacks_backups_get_each_new_password_after_take_overs(owner, 
         Laptop, "read_state", lambda it: {"deployment": {"resources": it.resources()}}
     )
     owner.laptop.state["Volumes"] = {"homes": {REMOVED: ["phone-1"]}}
-    for password in ("second", "third"):
+    for password in ("the-second-password", "third"):
         owner.sets(password)
         owner.loses_phone()
         hosts = {"phone-1": owner.phone.host}
@@ -397,7 +403,7 @@ def test_a_removed_stacks_backups_get_each_new_password_after_take_overs(owner, 
 
 def test_a_folder_that_cannot_be_listed_does_not_count_as_done(owner):
     (owner.phone.servers / "nas" / "unreadable").touch()
-    owner.sets("second")
+    owner.sets("the-second-password")
     owner.up()
     assert "Permission denied" in owner.status()[0]
 
@@ -429,7 +435,12 @@ def test_a_phone_that_was_off_gets_the_earlier_password_at_the_next_up(monkeypat
         name: Host(name=name, host="127.0.0.1", port=22, user="u", key_file="k").to_inputs()
         for name in ("phone-1", "phone-2")
     }
-    news = {"phones": phones, "places": [], "password": "second", "previous_passwords": ["first"]}
+    news = {
+        "phones": phones,
+        "places": [],
+        "password": "the-second-password",
+        "previous_passwords": ["first"],
+    }
     provider = BackupPasswordsProvider()
     state = provider.create(news).outs
     assert (kept, provider.diff("id", state, news).changes) == (["phone-1"], True)

@@ -8,6 +8,7 @@ import pytest
 from cloudlet.operations import passphrase
 from cloudlet.operations.backup import backup_passwords
 from cloudlet.operations.configuration import lab_secrets
+from cloudlet.operations.errors import OperationError
 from components.remote.ssh import UnreachableError
 from components.storage.backups import old_passwords
 from components.storage.volumes import on_phones
@@ -98,3 +99,9 @@ def test_down_keeps_a_password_that_git_has_taken_out_of_the_file(tmp_path):
     laptop.state["Copies"] = {"password": "only-in-the-state"}
     backup_passwords.before_down(laptop)
     assert laptop.written.get("backupPassword") == encrypted("only-in-the-state")
+
+
+def test_a_backup_password_that_is_quickly_guessed_is_refused():
+    with pytest.raises(OperationError, match="at least 12 characters"):
+        lab_secrets._check_value("backupPassword", "1")
+    lab_secrets._check_value("backupPassword", "twelve-chars")
