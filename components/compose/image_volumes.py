@@ -1,6 +1,7 @@
 """Gives each ``VOLUME`` of a service's image a named volume. Does no I/O.
 
-Compose reuses a container's anonymous volumes, but Swarm deletes them with each task.
+Compose reuses a container's anonymous volumes, but Swarm deletes them with each task. Replicas
+do not share these volumes, as under Compose.
 """
 
 from collections.abc import Iterable
@@ -8,16 +9,16 @@ from dataclasses import replace
 
 from components.base.absolute_paths import normalized
 
+from . import slots
 from .folders.data_folders import key_of
 from .identifiers import NAMESPACE_LABEL
 from .model import Mount, Service
-from .storage import leaves_volume
+from .storage import leaves_volume, shares_a_phone
 
 
 def keeps_image_volumes(service: Service) -> bool:
-    """Returns whether the service gets such volumes. Several tasks must not share one."""
-    is_single = service.mode == "replicated" and service.replicas <= 1
-    return is_single and not leaves_volume(service.labels)
+    """Returns whether the service gets such volumes."""
+    return service.mode in ("replicated", "global") and not leaves_volume(service.labels)
 
 
 def volume_for(stack: str, service: Service, path: str) -> str:
@@ -44,6 +45,20 @@ def without_anonymous(stack: str, service: Service) -> Service:
         for mount in service.mounts
     )
     return replace(service, mounts=tuple(mounts))
+
+
+def with_slots(stack: str, service: Service) -> Service:
+    """Returns the service with those volumes once for each replica, if two may share a phone.
+    Otherwise each phone has its own volume of one name."""
+    if not shares_a_phone(service):
+        return service
+    further = (
+        replace(mount, source=slots.name_for(mount.source, slot))
+        for mount in service.mounts
+        if mount.source == volume_for(stack, service, mount.target)
+        for slot in range(2, service.replicas + 1)
+    )
+    return replace(service, mounts=(*service.mounts, *further))
 
 
 def _named(stack: str, service: Service, mount: Mount) -> Mount:

@@ -11,9 +11,9 @@ from itertools import pairwise
 from pathlib import PurePosixPath
 
 from components.base.absolute_paths import normalized
-from components.compose import Service, StackSpec, storage
+from components.compose import Service, StackSpec, slots, storage
 from components.compose.folders import folder_kinds
-from components.compose.identifiers import ONE_WRITER_LABEL
+from components.compose.identifiers import LEAVES_VOLUME_LABEL, ONE_WRITER_LABEL
 from components.compose.image_references import last_name, untagged
 from components.compose.keys.labels import is_on
 from components.compose.model import Mount
@@ -83,6 +83,14 @@ def refusal_for(folder: SharedFolder, spec: StackSpec, reason: str) -> str:
         return (
             f"{place}: this service and {folder.twin} run the same program, and can write to "
             f"{data}. That destroys a database. Give each its own volume; or, {label}"
+        )
+    first = slots.split(folder.source)[0]
+    if any(mount.source == slots.name_for(first, 2) for mount in folder.service.mounts):
+        return (
+            f"{place}.deploy: each replica has a volume such as {first}, and it {reason}. After a "
+            "wifi drop, a replica's old and new task would both write to it, which destroys a "
+            "database. Write replicas: 1, or placement.max_replicas_per_node: 1; or, if the data "
+            f'may be lost, write {LEAVES_VOLUME_LABEL}: "true" under deploy.labels'
         )
     return (
         f"{place}.deploy: with replicas: {folder.service.replicas}, two tasks can write to {data}. "

@@ -5,8 +5,6 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any
 
-from components.compose.identifiers import LEAVES_VOLUME_LABEL
-from components.compose.storage import leaves_volume
 from components.project.hints import hint
 from components.remote.engine_api import Engine, engine
 from components.remote.host_cache import host_of
@@ -16,26 +14,6 @@ from components.remote.swarm_objects import ServiceSpec
 
 from .readiness.task_records import container_id
 from .specs.disk_marks import mounts_of
-
-
-def may_lose_data(spec: ServiceSpec) -> bool:
-    """Returns whether the service has several tasks, and no label calls its data disposable. Only
-    its owner knows whether the tasks may share a volume, so cloudlet names none."""
-    mode = spec.get("Mode", {})
-    has_several = "Global" in mode or mode.get("Replicated", {}).get("Replicas", 1) > 1
-    return has_several and not leaves_volume(spec.get("Labels", {}))
-
-
-def warning(spec: ServiceSpec, declared: Iterable[str]) -> str:
-    """Returns a warning about an image's ``declared`` volumes that lack a mount; else empty."""
-    if not (uncovered := _uncovered(spec, declared)):
-        return ""
-    return (
-        f"warning: {spec['Name']}: its image keeps data in {', '.join(uncovered)}, but the file "
-        "mounts nothing there, and several tasks get no volume by default. So each update or wifi "
-        f"drop deletes that data. Add a named volume, such as volumes: [data:{uncovered[0]}]; or, "
-        f'if the data may be lost, write {LEAVES_VOLUME_LABEL}: "true" under deploy.labels'
-    )
 
 
 def refuse_unmounted(spec: ServiceSpec, declared: Iterable[str]) -> None:

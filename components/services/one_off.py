@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass
 
-from components.compose import storage
+from components.compose import slots, storage
 from components.compose.identifiers import (
     GUARD_PORTS,
     LONGEST_SERVICE,
@@ -22,7 +22,7 @@ from components.remote.sent_mounts import as_mount
 from components.remote.swarm_objects import MountSpec, PortSpec, ServiceSpec
 
 from . import command_start
-from .specs.disk_marks import mounts_of
+from .specs.disk_marks import mounts_of, sent_mounts
 from .specs.docker_spec import constraints_of
 
 # The container ends, and its service is removed, after so long without a line from the client.
@@ -108,7 +108,8 @@ def carrier(
     task, label = spec["TaskTemplate"], {ONE_OFF_LABEL: service["Name"]}
     container = task["ContainerSpec"]
     container["Mounts"] = [
-        *mounts_of(spec),
+        # Slot 1 has a task of its own, so the container gets an anonymous volume, as under Compose.
+        *(mount for mount in sent_mounts(spec) if not slots.first_of(mount.get("Source", ""))),
         *(
             MountSpec(Type="bind", Source=path, Target=_tool(path), ReadOnly=True)
             for path in busybox

@@ -34,6 +34,7 @@ def advice(data: UnnamedData) -> str:
 
 
 def can_be_kept(spec: ServiceSpec) -> bool:
-    """Returns whether one named volume could keep such files, and no label declines that."""
-    is_single = spec.get("Mode", {}).get("Replicated", {}).get("Replicas") == 1
-    return is_single and not leaves_volume(spec.get("Labels") or {})
+    """Returns whether named volumes could keep such files, and no label declines that."""
+    mode = spec.get("Mode", {})
+    has_tasks = "Global" in mode or bool(mode.get("Replicated", {}).get("Replicas"))
+    return has_tasks and not leaves_volume(spec.get("Labels") or {})

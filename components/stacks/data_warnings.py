@@ -36,17 +36,16 @@ def for_change(old: ServiceSpec, new: ServiceSpec, image: str) -> Iterator[str]:
     if cloudlet builds the image, or if the name contains a secret.
     """
     # Only the phones know whether a new constraint takes the service from its folders.
-    paths = downgrade_inputs.paths_in(old["TaskTemplate"].get("ContainerSpec") or {})
+    paths = downgrade_inputs.paths_in(old)
     deployed = [replace(service, paths=paths) for service in downgrade_inputs.deployed([old])]
-    container = new["TaskTemplate"]["ContainerSpec"]
-    mounts = downgrade_inputs.written_volumes(container)
+    mounts = downgrade_inputs.written_volumes(new)
     for service in deployed:
         planned = PlannedService(
             service=service.service,
             image=image or service.image,
             # The service may also have data in a database, or in a folder of the phone.
             mounts=mounts | {OTHER_DATA + service.stack: ""},
-            paths=downgrade_inputs.paths_in(container),
+            paths=downgrade_inputs.paths_in(new),
         )
         volumes = dict.fromkeys(service.mounts, VolumeState())
         findings = check([planned], deployed, volumes, lookups=_WHOLE_MOUNTS).findings

@@ -45,6 +45,7 @@ from components.services.readiness.task_records import (
     tasks_by_service,
     unrecovered,
 )
+from components.services.specs.disk_marks import mounts_of
 from components.services.specs.docker_spec import constraints_of, is_remote_mount
 from components.storage.updates import journal
 
@@ -314,7 +315,7 @@ def _service(
     labels: Mapping[str, str] = spec.get("Labels") or {}
     endpoint = service.get("Endpoint") or {}
     ports = endpoint.get("Ports") or ()
-    mounts = spec["TaskTemplate"]["ContainerSpec"].get("Mounts") or ()
+    mounts = mounts_of(spec)
     progress = assess(without_stopped_update(service), tasks, down, absent)
     rollback_failed = update_state(service) == "rollback_paused"
     if rollback_failed:

@@ -50,7 +50,7 @@ def read(manager: Engine) -> dict[str, RunningService]:
             is_serving=progress.running > 0 and not progress.ended and not progress.job,
             is_stopped=Hold.UPDATE in labels,
             is_rolled_back=ROLLED_BACK_LABEL in labels,
-            volumes=sorted(downgrade_inputs.written_volumes(container).keys() & homes.keys()),
+            volumes=sorted(downgrade_inputs.written_volumes(spec).keys() & homes.keys()),
         )
     return running
 

@@ -16,6 +16,7 @@ from components.remote.engine_api import engine
 from components.remote.parallel import query_all
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_objects import ServiceObject
+from components.services.specs.disk_marks import mounts_of
 from components.services.specs.docker_spec import constraints_of, is_remote_mount
 from components.storage.volumes import in_swarm
 
@@ -119,7 +120,7 @@ def parse(services: Iterable[ServiceObject]) -> dict[str, MountedVolume]:
         spec = service["Spec"]
         labels: dict[str, str] = spec.get("Labels") or {}
         stack = labels.get(NAMESPACE_LABEL, "")
-        for mount in spec["TaskTemplate"]["ContainerSpec"].get("Mounts") or ():
+        for mount in mounts_of(spec):
             name = mount.get("Source", "")
             if not stack or mount["Type"] != "volume" or not name or is_remote_mount(mount):
                 continue

@@ -7,6 +7,8 @@ rejects and retries a task whose bind source is missing, so this also works afte
 import posixpath
 from collections.abc import Iterable
 
+from components.compose import slots
+from components.compose.storage import home_constraint
 from components.compose.system_paths import is_system
 from components.remote.swarm_objects import ContainerSpec, MountSpec, ServiceSpec
 
@@ -29,10 +31,32 @@ def may_be_on_disk(path: str) -> bool:
     return path.startswith("/") and (is_usual_for_disks(path) or not is_system(path))
 
 
-def mounts_of(spec: ServiceSpec) -> list[MountSpec]:
+def sent_mounts(spec: ServiceSpec) -> list[MountSpec]:
     """Returns the mounts in Docker's spec of a service."""
     container = spec["TaskTemplate"].get("ContainerSpec") or {}
     return container.get("Mounts") or []
+
+
+def mounts_of(spec: ServiceSpec) -> list[MountSpec]:
+    """Returns the :func:`sent_mounts`, with the volume of each slot in the place of a template."""
+    mounts: list[MountSpec] = []
+    for mount in sent_mounts(spec):
+        # In a preview, a value from another resource is no string yet.
+        if first := slots.first_of(str(mount.get("Source", ""))):
+            mounts += ({**mount, "Source": name} for name in _slot_volumes(spec, first))
+        else:
+            mounts.append(mount)
+    return mounts
+
+
+def _slot_volumes(spec: ServiceSpec, first: str) -> list[str]:
+    """A stopped service has no replicas, but its constraints still name its volumes."""
+    constraints = spec["TaskTemplate"].get("Placement", {}).get("Constraints") or ()
+    count = 1
+    while home_constraint(slots.name_for(first, count + 1)) in constraints:
+        count += 1
+    count = max(count, int(spec["Mode"].get("Replicated", {}).get("Replicas", 0)))
+    return [slots.name_for(first, slot) for slot in range(1, count + 1)]
 
 
 def phone_paths(spec: ServiceSpec) -> dict[str, MountSpec]:
@@ -72,6 +96,6 @@ def with_marks(spec: ServiceSpec, points: Iterable[str]) -> ServiceSpec:
     if not marks and not mount_points(spec):
         return spec
     task = spec["TaskTemplate"]
-    mounts = [*(mount for mount in mounts_of(spec) if not is_mark(mount)), *marks]
+    mounts = [*(mount for mount in sent_mounts(spec) if not is_mark(mount)), *marks]
     container: ContainerSpec = {**task["ContainerSpec"], "Mounts": mounts}
     return {**spec, "TaskTemplate": {**task, "ContainerSpec": container}}

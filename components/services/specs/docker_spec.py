@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, cast
 
-from components.compose import Attachment, FileReference, Mount, Port, Service, UpdatePolicy
+from components.compose import Attachment, FileReference, Mount, Port, Service, UpdatePolicy, slots
 from components.compose.identifiers import NAMESPACE_LABEL, PERIODIC_LABEL
 from components.compose.keys.labels import closed_pages
 from components.compose.model import Healthcheck, RestartPolicy
@@ -192,7 +192,7 @@ def _container(service: Service, image: Any, around: ServiceReferences) -> Conta
             )
         ),
         Healthcheck=health_spec(service.healthcheck, around.conceal) or {},
-        Mounts=[_mount(item, around) for item in service.mounts],
+        Mounts=[_mount(item, around) for item in slots.folded(service.mounts)],
         Secrets=_files("Secret", service.secrets, around.secrets),
         Configs=_files("Config", service.configs, around.configs),
         Isolation=service.isolation or "",

@@ -304,8 +304,6 @@ def _roll_out(olds: RolloutOutputs | None, news: RolloutInputs) -> dict[str, Any
             ports = rollout_wait.choose_ports(
                 manager, news, handover, trial, olds, rolls_back=action.rolls_back
             )
-            if olds and rollout_changes.is_first_spec(olds, news):
-                anonymous_volumes.refuse_upgrade(manager, service["Spec"], labelled(news))
             match action:
                 case Send(spec=spec, restarts=restarts, rolls_back=rolls_back):
                     rolls_back &= _send(manager, news, spec, service, handover, restarts=restarts)

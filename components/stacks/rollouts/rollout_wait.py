@@ -135,11 +135,7 @@ def wait_or_roll_back(
 def _check_image_volumes(manager: Engine, props: RolloutInputs) -> None:
     """Asks a running task for the ``VOLUME`` paths that may have no volume."""
     name = props["service"]
-    if image_volumes.may_lose_data(props["spec"]):
-        declared = image_volumes.declared_by(manager, name)
-        if line := image_volumes.warning(props["spec"], declared):
-            echo_once(line)
-    elif image_record_in(props).get("definition") == UNKNOWN_DEFINITION:
+    if image_record_in(props).get("definition") == UNKNOWN_DEFINITION:
         # The service is not rolled back here, which would delete what its task has written.
         image_volumes.refuse_unmounted(props["spec"], image_volumes.declared_by(manager, name))
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 
 from components.base.absolute_paths import normalized
 from components.base.slow_hash import slow_hash
+from components.compose import slots
 
 from . import data_paths, last_mounts, listings
 from .data_paths import Backing, DataPath
@@ -114,7 +115,9 @@ class _Comparison:
     def findings(self) -> Iterator[Abandoned | Displaced]:
         for before in self._data_paths():
             after = data_paths.at(self._paths, before.target)
-            is_same = before.has_same_files(after)
+            # The volume of a further slot stays with that of slot 1, also while it has no replica.
+            is_same = replace(before, source=slots.split(before.source)[0]).has_same_files(after)
+            is_same |= before.has_same_files(after)
             if not is_same and not self._is_replaced(before, after):
                 if self._has_data(before, after):
                     yield self._finding(before, after)

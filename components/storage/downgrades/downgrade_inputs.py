@@ -12,10 +12,10 @@ from components.images.versions import image_lock, tag_versions
 from components.images.versions.lock_file import StackLock
 from components.placement.constraints import named_phone
 from components.remote.sent_mounts import as_mount
-from components.remote.swarm_objects import ContainerSpec, ServiceSpec
+from components.remote.swarm_objects import ServiceSpec
 from components.services.holds import Hold
 from components.services.sending import wants_tasks
-from components.services.specs.disk_marks import is_mark
+from components.services.specs.disk_marks import is_mark, mounts_of
 from components.services.specs.docker_spec import constraints_of
 
 from . import data_paths
@@ -93,7 +93,7 @@ def deployed(
         labels: Mapping[str, str] = spec.get("Labels") or {}
         container = spec["TaskTemplate"].get("ContainerSpec") or {}
         image, stack = container.get("Image", NO_IMAGE), labels.get(NAMESPACE_LABEL)
-        mounts = written_volumes(container)
+        mounts = written_volumes(spec)
         if stack and image != NO_IMAGE and not _is_filler(spec["Name"], mounts):
             phones = {phone for one in constraints_of(spec) for phone in pins.get(one, ())}
             service = DeployedService(
@@ -102,7 +102,7 @@ def deployed(
                 image="" if Hold.UPDATE in labels else image,
                 mounts={**mounts, OTHER_DATA + stack: ""},
                 is_running=spec["Mode"].get("Replicated", {}).get("Replicas") != 0,
-                paths=paths_in(container, named_phone(constraints_of(spec))),
+                paths=paths_in(spec, named_phone(constraints_of(spec))),
                 phone=min(phones) if len(phones) == 1 else "",
                 is_stopped=OWNER_STOPPED_LABEL in labels and not wants_tasks(spec),
                 is_as_written=is_same_tag(labels.get(IMAGE_LABEL, ""), image),
@@ -132,28 +132,27 @@ def predecessors(
     )
 
 
-def written_volumes(container: ContainerSpec) -> dict[str, str]:
-    """Returns the mount path of each named volume that a ``ContainerSpec`` may write."""
-    mounts = container.get("Mounts") or []
+def written_volumes(spec: ServiceSpec) -> dict[str, str]:
+    """Returns the mount path of each named volume that a service may write."""
     return {
         mount.get("Source", ""): mount["Target"]
-        for mount in mounts
+        for mount in mounts_of(spec)
         if mount["Type"] == "volume" and mount.get("Source") and not mount.get("ReadOnly")
     }
 
 
-def paths_in(container: ContainerSpec, phone: str = "") -> tuple[DataPath, ...]:
-    """Describes the mounts of a ``ContainerSpec``, whose service's constraints name ``phone``."""
+def paths_in(spec: ServiceSpec, phone: str = "") -> tuple[DataPath, ...]:
+    """Describes the mounts of a service whose constraints name ``phone``."""
+    container = spec["TaskTemplate"].get("ContainerSpec") or {}
     contents = (*(container.get("Configs") or ()), *(container.get("Secrets") or ()))
     files = (content["File"]["Name"] for content in contents if "File" in content)
-    mounts = (as_mount(mount) for mount in container.get("Mounts") or () if not is_mark(mount))
+    mounts = (as_mount(mount) for mount in mounts_of(spec) if not is_mark(mount))
     return data_paths.of_mounts(mounts, files, phone)
 
 
 def is_filler(spec: ServiceSpec) -> bool:
     """Returns whether a service with this spec only unpacks the user's files into a volume."""
-    container = spec["TaskTemplate"].get("ContainerSpec") or {}
-    return _is_filler(spec["Name"], written_volumes(container))
+    return _is_filler(spec["Name"], written_volumes(spec))
 
 
 def _is_filler(service: str, mounts: Mapping[str, str]) -> bool:

@@ -2,7 +2,7 @@
 
 A new or edited service gets one, because it starts anyway; an unchanged `up` queries only a
 registry that has not answered yet. A running service under ``file:`` whose image was never read
-gets one at once, and restarts for it.
+gets one at once, and restarts for it. So does one that could get none before.
 """
 
 from collections.abc import Callable
@@ -24,7 +24,7 @@ from components.state.volumes import DockerfileReader, Reading, choose_reading
 
 from .last_deployment import NOTHING, LastDeployment
 
-# For a service that gets no such volumes. It counts as edited as soon as it may get them.
+# For a service that gets no such volumes. It counts as unread as soon as it may get them.
 _NONE = ImageVolumes(definition="none")
 Lookup = Callable[[str], list[str] | None]
 
@@ -44,7 +44,7 @@ class ImageMounts:
 
     def add(self, spec: StackSpec, lock: image_lock.Lock, folder: Path) -> StackSpec:
         """Returns the stack with the volumes. ``folder`` has its first compose file."""
-        helpers = {data_folder.volume for data_folder in spec.data_folders}
+        helpers = {data_folder.plain_volume for data_folder in spec.data_folders}
         services = {
             key: image_volumes.without_anonymous(spec.name, service)
             for key, service in spec.services.items()
@@ -62,7 +62,8 @@ class ImageMounts:
         )
         note = one_line(f"stacks.{spec.name}: folders that an image declares as VOLUME: {named}")
         for key, volumes in volumes_by_service.items():
-            services[key] = image_volumes.with_volumes(spec.name, services[key], volumes.paths)
+            mounted = image_volumes.with_volumes(spec.name, services[key], volumes.paths)
+            services[key] = image_volumes.with_slots(spec.name, mounted)
         return replace(
             spec,
             services={**spec.services, **services},
@@ -78,8 +79,9 @@ class ImageMounts:
         """Returns whether a running service gets its volumes without an edit. Host routing may have
         made it global: a volume would change its mode, which deletes the tasks with their data."""
         last = self.last.services.get(name)
-        is_deferred = service.as_compose or name in self.last.global_services
-        return bool(last and not last.definition and not is_deferred)
+        if last is None or (name in self.last.global_services and service.mode != "global"):
+            return False
+        return last.definition == (_NONE.definition if service.as_compose else "")
 
     def _choose(
         self,
@@ -93,7 +95,7 @@ class ImageMounts:
         read_with = partial(_read, spec, service, lock, folder)
         (image, added_paths, now), is_same_image = choose_reading(service, last, read_with)
         is_unread = self._is_unread(f"{spec.name}_{service.name}", service)
-        if last and last.definition in ("", now.definition) and not is_unread:
+        if last and last.definition in ("", _NONE.definition, now.definition) and not is_unread:
             # A failed `up` may have moved the data, without recording the service's new mount.
             name = partial(image_volumes.volume_for, spec.name, service)
             known = image_volumes.uncovered(service, [*added_paths, *(self.cached(image) or ())])

@@ -1,22 +1,24 @@
-"""Saves the data of a running task's anonymous volumes, which Swarm deletes with the task."""
+"""Saves the data of running tasks' anonymous volumes, which Swarm deletes with each task."""
 
+import re
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import dataclass, replace
 from http import HTTPStatus
 from typing import Any
 
 from components.base.retries import attempts
-from components.compose.identifiers import LEAVES_VOLUME_LABEL, NAMESPACE_LABEL
+from components.compose import slots
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.report import one_line
-from components.compose.storage import leaves_volume
+from components.compose.storage import home_constraint
 from components.project.hints import hint
-from components.remote import host_cache
 from components.remote.engine_api import Engine, engine, suppress_status
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import inspect_service, name_of, nodes_by_id, update_spec
-from components.remote.swarm_objects import ServiceSpec
-from components.services.specs.disk_marks import mounts_of
-from components.services.specs.drift import changed_keys, touches
+from components.remote.swarm_objects import MountSpec, ServiceSpec
+from components.services.specs.disk_marks import mounts_of, sent_mounts
+from components.services.specs.docker_spec import constraints_of
 from components.services.stopping import drain
 from components.services.unnamed_data import UnnamedData, advice, can_be_kept, parse
 from components.storage.downgrades import image_records
@@ -24,8 +26,18 @@ from components.storage.downgrades import image_records
 from . import in_swarm, on_phones, replacing
 from .scan_model import MOVED
 
-# The label of a service that is stopped while its data moves. It names the data's phone.
+# The label of a service that is stopped while its data moves. It names the data's phones.
 MOVING_FROM = "cloudlet.unnamed-data-on"
+_TASK_LABEL = "com.docker.swarm.task.name"
+
+
+@dataclass(frozen=True, kw_only=True)
+class _TaskData:
+    """The unnamed ``data`` of the task in ``slot``, on the phone ``host``."""
+
+    host: Host
+    data: UnnamedData
+    slot: int = 1
 
 
 def refuse_stop(
@@ -41,35 +53,7 @@ def refuse_stop(
         if service["Spec"]["Name"] in services
     ):
         if spec.get("Labels", {}).get(NAMESPACE_LABEL) in stacks and can_be_kept(spec):
-            _refuse(_of_task(manager, hosts, spec["Name"])[1])
-
-
-def refuse_upgrade(manager: Engine, running: ServiceSpec, new: ServiceSpec) -> None:
-    """Raises PhoneError if the spec ``new``, for which no edit has asked, would delete data that
-    :func:`carry_over` cannot move, because the service has several tasks."""
-    changed = changed_keys(new, running)
-    is_replaced = touches(changed, "TaskTemplate") or "ports" in changed
-    is_kept = can_be_kept(running) and can_be_kept(new)
-    if not is_replaced or is_kept or leaves_volume(new.get("Labels") or {}):
-        return
-    name = new["Name"]
-    tasks = manager.get("/tasks", filters={"service": [name], "desired-state": ["running"]})
-    hosts = host_cache.ready_hosts(manager)
-    places = {
-        f"{data.path} on {hosts[node].name}"
-        for node in hosts.keys() & {task.get("NodeID") for task in tasks}
-        for data in _on_phone(hosts[node], name)
-        if data.service == name
-    }
-    if places:
-        raise PhoneError(
-            one_line(
-                f"{name} must restart for the upgrade of cloudlet, which would delete the data in "
-                f"its anonymous volumes: {', '.join(sorted(places))}. Save what you need with "
-                f'`docker cp` on the phone, write {LEAVES_VOLUME_LABEL}: "true" under the '
-                f"service's deploy.labels, and run `{hint('up')}` again"
-            )
-        )
+            _refuse(_of_tasks(manager, hosts, spec["Name"]))
 
 
 # A Docker that updates several services may answer late.
@@ -85,62 +69,107 @@ def carry_over(
     Raises:
         PhoneError: ``new`` would lose the data, or a step has failed. The next call resumes.
     """
-    name, mounts = new["Name"], {mount["Target"]: mount for mount in mounts_of(new)}
+    name, mounts = new["Name"], {mount["Target"]: mount for mount in sent_mounts(new)}
     holder = f"cloudlet-keeps-{name}"
     resumed = inspect_service(manager, name)["Spec"].get("Labels", {}).get(MOVING_FROM, "")
-    host, unnamed = _of_task(manager, hosts, name)
-    if resumed in hosts:
-        host, unnamed = hosts[resumed], _held(hosts[resumed], holder, name)
-    _refuse(data for data in unnamed if data.path not in mounts)
-    unnamed = [
-        data
-        for data in unnamed
-        if mounts[data.path]["Type"] == "volume" and mounts[data.path].get("Source")
-    ]
-    if not (host and unnamed):
+    if phones := [hosts[phone] for phone in resumed.split() if phone in hosts]:
+        unnamed = [one for host in phones for one in _held(host, holder, name)]
+    else:
+        unnamed = [*map(_with_slot, _of_tasks(manager, hosts, name))]
+    _refuse(one for one in unnamed if one.data.path not in mounts)
+    volumes = {
+        one: slots.name_for(first, one.slot) if (first := slots.first_of(source)) else source
+        for one in sorted(unnamed, key=lambda one: one.slot)
+        if mounts[one.data.path]["Type"] == "volume"
+        if (source := mounts[one.data.path].get("Source"))
+    }
+    if not volumes:
         return bool(resumed)
-    homes, stack = in_swarm.homes(manager), new.get("Labels", {})[NAMESPACE_LABEL]
-    targets: dict[UnnamedData, replacing.VolumeReplacement] = {}
-    for data in unnamed:
-        volume = mounts[data.path].get("Source", "")
-        home = next((hosts[phone] for phone in homes.get(volume, ()) if phone in hosts), None)
-        size = replacing.room(host, data.volume).used
-        if not home or not _is_free(home, volume):
-            volume += MOVED + time.strftime("%Y%m%d-%H%M%S", time.gmtime())
-        targets[data] = replacing.VolumeReplacement(
-            volume=volume, stack=stack, host=home or host, size=size
-        )
+    targets = _targets(manager, hosts, new, volumes)
     replacing.check_room([*targets.values()])
+    by_phone: dict[str, list[_TaskData]] = {}
+    for one in targets:
+        by_phone.setdefault(one.host.name, []).append(one)
     if not resumed:
-        _hold(host, holder, unnamed)
-        label = {MOVING_FROM: host.name}
+        for phone, own in by_phone.items():
+            _hold(hosts[phone], holder, own)
+        label = {MOVING_FROM: " ".join(by_phone)}
         update_spec(manager, f"/services/{name}", lambda spec: spec["Labels"].update(label))
     drain(manager, name)
-    for data, target in targets.items():
-        _copy(host, data, target, echo)
-    with engine(host) as phone:
-        phone.delete(f"/containers/{holder}", v=True)
-        for data in unnamed:
-            # If the stopped task's container still exists, Swarm deletes the volume with it.
-            with suppress_status(HTTPStatus.NOT_FOUND), suppress_status(HTTPStatus.CONFLICT):
-                phone.delete(f"/volumes/{data.volume}")
+    for one, target in targets.items():
+        _copy(one.host, one.data, target, echo)
+    for phone, own in by_phone.items():
+        with engine(hosts[phone]) as client:
+            client.delete(f"/containers/{holder}", v=True)
+            for one in own:
+                # If the stopped task's container still exists, Swarm deletes the volume with it.
+                with suppress_status(HTTPStatus.NOT_FOUND), suppress_status(HTTPStatus.CONFLICT):
+                    client.delete(f"/volumes/{one.data.volume}")
     return True
 
 
-def _refuse(endangered: Iterable[UnnamedData]) -> None:
-    if lines := [*map(advice, endangered)]:
+def _targets(
+    manager: Engine, hosts: Mapping[str, Host], new: ServiceSpec, volumes: Mapping[_TaskData, str]
+) -> dict[_TaskData, replacing.VolumeReplacement]:
+    """Returns where each task's data goes. It is set aside unless it gets its volume alone."""
+    homes, stack = in_swarm.homes(manager), new.get("Labels", {})[NAMESPACE_LABEL]
+    mounted = {mount.get("Source"): mount for mount in mounts_of(new)}
+    has_several = new["Mode"].get("Replicated", {}).get("Replicas") not in (0, 1)
+    targets: dict[_TaskData, replacing.VolumeReplacement] = {}
+    now = int(time.time())
+    for number, (one, volume) in enumerate(volumes.items()):
+        home = next((hosts[phone] for phone in homes.get(volume, ()) if phone in hosts), None)
+        mount = mounted.get(volume)
+        is_pinned = home_constraint(volume) in constraints_of(new)
+        if has_several and mount and not is_pinned and _is_plain(mount):
+            # Each phone has a volume of this name.
+            home = one.host
+            with engine(home) as client:
+                client.post("/volumes/create", {"Name": volume, "Labels": {NAMESPACE_LABEL: stack}})
+        is_taken = any((other.volume, other.host) == (volume, home) for other in targets.values())
+        name = volume
+        if not (home and mount) or is_taken or not _is_free(home, volume):
+            # Several tasks' data may be set aside at once, and each needs its own name.
+            name += MOVED + time.strftime("%Y%m%d-%H%M%S", time.gmtime(now + number))
+        size = replacing.room(one.host, one.data.volume).used
+        targets[one] = replacing.VolumeReplacement(
+            volume=name, stack=stack, host=home or one.host, size=size
+        )
+    return targets
+
+
+def _is_plain(mount: MountSpec) -> bool:
+    options = mount.get("VolumeOptions") or {}
+    return "{{" not in mount.get("Source", "") and not options.get("DriverConfig")
+
+
+def _refuse(endangered: Iterable[_TaskData]) -> None:
+    if lines := dict.fromkeys(advice(one.data) for one in endangered):
         raise PhoneError("\n".join(lines))
 
 
-def _of_task(
-    manager: Engine, hosts: Mapping[str, Host], service: str
-) -> tuple[Host | None, list[UnnamedData]]:
-    """Returns the phone and the unnamed data of a service that runs exactly one task."""
+def _of_tasks(manager: Engine, hosts: Mapping[str, Host], service: str) -> list[_TaskData]:
+    """Returns the unnamed data of a service's tasks, on the phones that are up."""
     tasks = manager.get("/tasks", filters={"service": [service], "desired-state": ["running"]})
-    node = nodes_by_id(manager).get(tasks[0].get("NodeID", "")) if len(tasks) == 1 else None
-    if not node or node["Status"]["State"] != "ready" or not (host := hosts.get(name_of(node))):
-        return None, []
-    return host, [data for data in _on_phone(host, service) if data.service == service]
+    used = {task.get("NodeID") for task in tasks}
+    nodes = (node for key, node in nodes_by_id(manager).items() if key in used) if tasks else ()
+    phones = {name_of(node) for node in nodes if node["Status"]["State"] == "ready"}
+    return [
+        _TaskData(host=hosts[phone], data=data)
+        for phone in sorted(phones & hosts.keys())
+        for data in _on_phone(hosts[phone], service)
+        if data.service == service
+    ]
+
+
+def _with_slot(one: _TaskData) -> _TaskData:
+    """A task's name is SERVICE.SLOT.ID. That of a global service has its node's id instead."""
+    with engine(one.host) as client:
+        users = client.get("/containers/json", filters={"volume": [one.data.volume]})
+    for user in users:
+        if found := re.search(r"\.([0-9]+)\.[^.]+\Z", user["Labels"].get(_TASK_LABEL, "")):
+            return replace(one, slot=int(found[1]))
+    return one
 
 
 def _on_phone(host: Host, service: str) -> list[UnnamedData]:
@@ -156,23 +185,36 @@ def _on_phone(host: Host, service: str) -> list[UnnamedData]:
     )
 
 
-def _hold(host: Host, holder: str, unnamed: list[UnnamedData]) -> None:
-    """Creates a container that never starts. Docker deletes no volume that a container has."""
-    mounts = [{"Type": "volume", "Source": data.volume, "Target": data.path} for data in unnamed]
-    spec = {"Image": unnamed[0].image, "Cmd": ["never"], "HostConfig": {"Mounts": mounts}}
+def _hold(host: Host, holder: str, unnamed: list[_TaskData]) -> None:
+    """Creates a container that never starts. Docker deletes no volume that a container has. Each
+    target tells a later run the volume's path and slot."""
+    mounts = [
+        {
+            "Type": "volume",
+            "Source": one.data.volume,
+            "Target": slots.name_for(one.data.path, one.slot),
+        }
+        for one in unnamed
+    ]
+    spec = {"Image": unnamed[0].data.image, "Cmd": ["never"], "HostConfig": {"Mounts": mounts}}
     with engine(host) as phone:
         with suppress_status(HTTPStatus.NOT_FOUND):
             phone.delete(f"/containers/{holder}", v=True)
         phone.post("/containers/create", spec, name=holder)
 
 
-def _held(host: Host, holder: str, service: str) -> list[UnnamedData]:
+def _held(host: Host, holder: str, service: str) -> list[_TaskData]:
     mounts: list[dict[str, Any]] = []
     with engine(host) as phone, suppress_status(HTTPStatus.NOT_FOUND):
         mounts = phone.get(f"/containers/{holder}/json")["HostConfig"]["Mounts"]
     return [
-        UnnamedData(service=service, image="", volume=mount["Source"], path=mount["Target"])
+        _TaskData(
+            host=host,
+            data=UnnamedData(service=service, image="", volume=mount["Source"], path=path),
+            slot=slot,
+        )
         for mount in mounts
+        for path, slot in [slots.split(mount["Target"])]
     ]
 
 

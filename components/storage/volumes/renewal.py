@@ -7,6 +7,7 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 
+from components.compose import slots
 from components.compose.folders.data_folders import key_of
 from components.dynamic import echo_once
 from components.project import run_options
@@ -27,10 +28,10 @@ def anonymous_volumes(spec: ServiceSpec) -> dict[str, str]:
     """Returns the path of each volume that cloudlet has named for the service."""
     prefix = f"{stack_of(spec)}_"
     return {
-        name: mount["Target"]
+        source: mount["Target"]
         for mount in mounts_of(spec)
         for name in [prefix + key_of(f"{spec['Name'].removeprefix(prefix)}{mount['Target']}", "of")]
-        if mount.get("Source") == name
+        if slots.split(source := str(mount.get("Source", "")))[0] == name
     }
 
 
@@ -44,7 +45,7 @@ def wanted(spec: ServiceSpec) -> list[str]:
 
 def advice(spec: ServiceSpec) -> str:
     """Returns a possible reason why a new build fails; empty without anonymous volumes."""
-    paths = ", ".join(anonymous_volumes(spec).values())
+    paths = ", ".join(dict.fromkeys(anonymous_volumes(spec).values()))
     return paths and (
         f"an anonymous volume keeps the files of an earlier image in {paths}; if that hides new "
         f"dependencies, `{hint('up', renew=spec['Name'])}` sets all those files aside, also any "

@@ -1,11 +1,14 @@
 """Which services a compose file ties to the phone of a volume."""
 
+from contextlib import nullcontext
+
 import pytest
 
 from components import compose
 from components.placement import diagnostics, groups
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, place
+from components.remote.ssh import PhoneError
 from components.services import image_volumes
 
 NODES = [Node(name=name, role="worker", labels={"shelf": name}) for name in "abc"]
@@ -113,21 +116,8 @@ def test_host_routing_neither_multiplies_nor_moves_a_service_with_a_bind_mount(e
     assert (service.mode, service.pinned_folders) == ("replicated", ("/srv",))
 
 
-@pytest.mark.parametrize(("target", "warns"), [("/var/db/", False), ("/var", True), ("/x", True)])
-def test_only_a_mount_of_the_same_folder_covers_the_volume_of_an_image(target, warns):
+@pytest.mark.parametrize(("target", "fails"), [("/var/db/", False), ("/var", True), ("/x", True)])
+def test_only_a_mount_of_the_same_folder_covers_the_volume_of_an_image(target, fails):
     spec = {"Name": "s_db", "TaskTemplate": {"ContainerSpec": {"Mounts": [{"Target": target}]}}}
-    assert ("keeps data in /var/db," in image_volumes.warning(spec, ["/var/db"])) is warns
-
-
-@pytest.mark.parametrize(
-    ("mode", "label", "warns"),
-    [
-        ({"Global": {}}, "no", True),
-        ({"Replicated": {"Replicas": 2}}, "no", True),
-        ({"Replicated": {"Replicas": 2}}, "yes", False),
-        ({"Replicated": {"Replicas": 1}}, "no", False),
-    ],
-)
-def test_only_a_service_that_gets_no_volume_by_default_is_warned(mode, label, warns):
-    spec = {"Mode": mode, "Labels": {"cloudlet.leaves-volume": label}}
-    assert image_volumes.may_lose_data(spec) is warns
+    with pytest.raises(PhoneError, match="keeps data in /var/db,") if fails else nullcontext():
+        image_volumes.refuse_unmounted(spec, ["/var/db"])

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -12,7 +11,6 @@ from components.remote.ssh import PhoneError
 from components.services import image_volumes
 from components.services.readiness import verdict
 from components.stacks.rollouts import rollout
-from components.storage.volumes import anonymous_volumes
 from tests.support.fake_manager import ACCESS, Manager, talking
 
 FIRST, EDITED = "1" * 16, "3" * 16
@@ -95,34 +93,6 @@ def test_an_unchanged_file_plans_one_restart(manager: Manager, capsys) -> None:
 def test_that_restart_is_planned_also_after_a_later_release_has_left_the_service_alone() -> None:
     inputs = OLD | {"spec": SPEC, "file_digest": EDITED}
     assert rollout.RolloutProvider().diff("s", OLD, checked(inputs, EDITED)).changes
-
-
-@pytest.fixture
-def replicated(manager: Manager, monkeypatch: pytest.MonkeyPatch) -> Manager:
-    """The service has two tasks, with files in an anonymous volume."""
-    manager.answers["/services/s"](manager)["Spec"]["Mode"]["Replicated"]["Replicas"] = 2
-    hosts = {"n": SimpleNamespace(name="phone-2")}
-    monkeypatch.setattr(anonymous_volumes.host_cache, "ready_hosts", lambda _: hosts)
-    lines = "unnamed s image volume /data\nunnamed other image volume /other"
-    monkeypatch.setattr(anonymous_volumes.on_phones, "run", lambda *_: lines)
-    return manager
-
-
-def update_replicated(**labels: str) -> None:
-    spec = SPEC | {"Mode": {"Replicated": {"Replicas": 2.0}}, "Labels": labels}
-    olds = OLD | {"replicas": 2.0}
-    rollout.RolloutProvider().update("s", olds, checked(olds, FIRST, replicas=2, spec=spec))
-
-
-def test_tasks_whose_anonymous_volumes_cannot_be_kept_do_not_restart(replicated: Manager) -> None:
-    with pytest.raises(PhoneError, match=r"volumes: /data on phone-2\. Save .*leaves-volume"):
-        update_replicated()
-    assert replicated.sent == []
-
-
-def test_the_advised_label_lets_them_restart(replicated: Manager) -> None:
-    update_replicated(**{"cloudlet.leaves-volume": "true"})
-    assert len(replicated.sent) == 1
 
 
 def update_unread(monkeypatch, declared: list[str], definition: str = "unknown") -> None:

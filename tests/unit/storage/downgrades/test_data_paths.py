@@ -339,10 +339,24 @@ def test_an_image_may_change_the_volumes_that_do_not_concern_the_data(lab, old, 
     assert (lab.deploy("data:/data", release=1), lab.finds(ROWS)) == (0, True)
 
 
-def test_a_second_replica_does_not_take_the_volume_of_an_image_away(lab):
-    lab.declared[0] = ["/data"]
+@pytest.mark.parametrize("is_down", [False, True])
+def test_replicas_come_and_go_without_taking_the_volume_of_an_image_away(lab, is_down):
+    lab.declared = {0: ["/data"], 1: ["/data"]}
     start(lab, [])
-    assert (lab.deploy(replicas=2), lab.finds(ROWS)) == (1, True)
+    for keys in ({"replicas": 3}, {"replicas": 3, "release": 1}, {"replicas": 2, "release": 1}):
+        assert (lab.deploy(**keys), lab.finds(ROWS)) == (0, True)
+        for slot in (2, 3):
+            lab.machines["b"].volumes[f"x_of-web-data.slot-{slot}"].rows.add("upload")
+        if is_down:
+            lab.down()
+    assert (lab.deploy(release=1), lab.finds(ROWS)) == (0, True)
+
+
+def test_a_tmpfs_hides_no_files_that_only_the_second_replica_has(lab):
+    lab.declared[0] = ["/data"]
+    assert lab.deploy(replicas=2) == 0
+    lab.data("x_of-web-data.slot-2").rows.add("upload")
+    assert lab.deploy(tmpfs("/data"), replicas=2) == 1
 
 
 def test_an_update_whose_image_has_added_a_volume_can_be_undone(lab):

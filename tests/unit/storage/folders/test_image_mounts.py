@@ -1,5 +1,6 @@
 """An image's VOLUME gets a named volume."""
 
+import json
 from dataclasses import replace
 from pathlib import Path
 
@@ -8,10 +9,16 @@ import pytest
 from components.compose import ComposeError, load
 from components.compose.model import ImageVolumes
 from components.images.builds import dockerfile_volumes
+from components.placement import writers
+from components.placement.pipeline import Ingress, place
+from components.services.specs.disk_marks import sent_mounts
+from components.services.specs.docker_spec import service_spec
 from components.state import volumes as legacy_volumes
 from components.storage.folders import last_deployment
 from components.storage.folders.image_mounts import ImageMounts
+from components.storage.volumes import in_swarm
 from tests.support.compose_app import ROLLOUT, ComposeApp
+from tests.unit.services.specs.test_docker_spec import AROUND
 
 VOLUME = "app_of-web-store-data"
 
@@ -99,13 +106,11 @@ def test_reverting_a_failed_edit_keeps_the_volume_that_got_the_data(released):
 @pytest.mark.parametrize(
     "keys",
     [
-        {"deploy": {"replicas": 2}},
-        {"deploy": {"mode": "global"}},
         {"deploy": {"labels": {"cloudlet.leaves-volume": "yes"}}},
         {"tmpfs": "/store/data"},
     ],
 )
-def test_several_tasks_and_disposable_data_get_none_until_the_file_changes(app, keys):
+def test_disposable_data_gets_none_until_the_file_changes(app, keys):
     app.describe(**keys)
     assert not [it for it in app.up().mounts if it.type == "volume"]
     app.describe()
@@ -147,6 +152,51 @@ def test_a_preview_names_the_restart_of_a_running_service_or_that_it_cannot_know
     (warning,) = under_file(state_with(), query_unread=lambda _: None).warnings
     assert "restarts once" in warning
     assert not under_file(last_deployment.NOTHING, query_unread=pytest.fail).warnings
+
+
+def placed(deploy, image="web:1"):
+    text = f"services: {{web: {{image: '{image}', deploy: {deploy}}}}}"
+    spec = load(text, source="app.yml", stack="app", variables={}, read=lambda path: path)
+    spec = ImageMounts(query=lambda _: ["/store/data"]).add(spec, {}, Path())
+    return place({"app": spec}, Ingress())["app"]
+
+
+def test_each_replica_has_its_own_volume_and_all_stay_on_one_phone():
+    service = placed("{replicas: 3}").services["web"]
+    names = [VOLUME, f"{VOLUME}.slot-2", f"{VOLUME}.slot-3"]
+    assert [*service.pinned_volumes] == names
+    for stopped in (False, True):
+        spec = service_spec(replace(service, stopped=stopped, attachments=()), "web:1", [], AROUND)
+        (sent,) = sent_mounts(spec)
+        assert sent["Source"] == VOLUME + '{{if ne .Task.Slot "1"}}.slot-{{.Task.Slot}}{{end}}'
+        assert in_swarm.mounted(spec, names) == names
+
+
+@pytest.mark.parametrize(
+    "deploy", ["{mode: global}", "{replicas: 2, placement: {max_replicas_per_node: 1}}"]
+)
+def test_tasks_on_different_phones_have_one_guarded_volume_on_each(deploy):
+    spec = placed(deploy)
+    service = spec.services["web"]
+    assert (sources(spec), service.pinned_volumes, bool(service.guard_port)) == ([VOLUME], (), True)
+
+
+def test_the_replicas_of_a_database_are_held_back_because_no_port_can_guard_them():
+    assert not writers.refusals(placed("{replicas: 2}"))
+    (refusal,) = writers.refusals(placed("{replicas: 2}", "postgres:17"))
+    assert 'cloudlet.leaves-volume: "true"' in refusal
+
+
+@pytest.mark.parametrize("deploy", [{"replicas": 2}, {"mode": "global"}])
+def test_the_plan_names_the_restart_of_several_tasks_that_had_no_volumes(app, deploy):
+    app.describe(deploy=deploy)
+    replicas = deploy.get("replicas", -1)
+    of_compose = {"folders": {}, "image": {"paths": [], "image": "", "definition": "none"}}
+    lookups = {"query": pytest.fail, "query_unread": lambda _: ["/store/data"]}
+    mounts = ImageMounts(last=state_with(replicas=replicas, storage=of_compose), **lookups)
+    assert sources(mounts.add(app.plan(), {}, app.folder))[0] == VOLUME
+    keys = f"deploy: {json.dumps(deploy)}"
+    assert sources(under_file(state_with(replicas=replicas), keys, **lookups))[0] == VOLUME
 
 
 def test_an_unedited_service_that_host_routing_made_global_keeps_its_tasks():
