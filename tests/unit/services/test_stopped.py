@@ -136,7 +136,8 @@ def test_a_stop_without_pulumi_deletes_no_data_in_an_anonymous_volume(tmp_path, 
     lab.stacks = {"x": {"services": {name: {"image": "acme/app:1.0.0"} for name in ("app", "db")}}}
     assert lab.up() == 0
     unnamed = {"x_db": [UnnamedData(service="x_db", image="1", volume="2", path="/data")]}
-    monkeypatch.setattr(anonymous_volumes, "_of_task", lambda *it: (None, unnamed.get(it[2], [])))
+    monkeypatch.setattr(anonymous_volumes, "_on_phone", lambda _, name: unnamed.get(name, []))
+    monkeypatch.setattr(direct_stop.host_cache, "all_hosts", lambda _: lab.hosts)
     with pytest.raises(PhoneError, match="x_db has data in /data"):
         direct_stop.stop(lab.machines["a"], "x", print)
     assert sorted(lab.tasks) == ["x_app", "x_db"]
