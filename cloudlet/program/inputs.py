@@ -32,7 +32,7 @@ from components.phones.admission import Admission
 from components.phones.login import ssh_login
 from components.phones.wifi import Static
 from components.placement import dns_port
-from components.project import stack_settings
+from components.project import run_limit, stack_settings
 from components.project.own_program import Form, record_form
 from components.pulumi_compat import is_mocked
 from components.remote.ssh import Host
@@ -186,6 +186,8 @@ def _lab(
     problems = config.stray_keys(values, project)
     settings = {key.removeprefix(prefix): values[key] for key in project_keys}
     secret_keys = {key.removeprefix(prefix) for key in project_keys if key in encrypted}
+    if routing := run_limit.current().routing:
+        settings["routing"] = routing
     name = pulumi.get_stack()
     file = stack_settings.file_of(root, name)
     if lost := lab_yaml.lost_value(file):

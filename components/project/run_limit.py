@@ -21,6 +21,9 @@ class Limit:
     """The stacks that the user has named."""
     deployed: Mapping[str, Sequence[str]] = frozendict()
     """Each stack in the state, with Swarm's names of its services."""
+    routing: str = ""
+    """The phones' routing, if the lab's file has an edit of it. That edit concerns all stacks, so
+    it waits."""
     volume_groups: Sequence[Mapping[str, Any]] = ()
     """The fields of each ``VolumeGroup`` in the state. A waiting stack keeps its own."""
     outputs: Mapping[str, Mapping[str, Any]] = frozendict()

@@ -57,10 +57,14 @@ def check_names(lab: PulumiStack, names: Sequence[str]) -> Collection[str]:
         else:
             advice = f"it has {', '.join(known) or 'none'}"
         raise OperationError(f"{lab.file.name} has no stack {name!r}; {advice}")
-    if PhoneComponent.all(saved) and program_lab.routing(saved) != configured.routing:
-        reason = "the edit of routing changes how all stacks publish their ports"
-        raise OperationError(Limit(stacks=names).refusal(reason))
     return configured.stacks
+
+
+def deployed_routing(lab: PulumiStack) -> str:
+    """Returns the routing that the phones have, if the lab's file names a different one."""
+    saved = lab.resources()
+    is_edited = program_lab.routing(saved) != labs.configured(lab).routing
+    return program_lab.routing(saved) if PhoneComponent.all(saved) and is_edited else ""
 
 
 def prepare(lab: PulumiStack, names: Sequence[str]) -> LimitedRun:
@@ -73,6 +77,7 @@ def prepare(lab: PulumiStack, names: Sequence[str]) -> LimitedRun:
     limit = Limit(
         stacks=names,
         deployed=deployed,
+        routing=deployed_routing(lab),
         volume_groups=state.volumes.get("groups", ()),
         outputs={key: state.outputs.get(key, {}) for key in ("pages", "applications")},
     )
@@ -100,10 +105,11 @@ def prepare(lab: PulumiStack, names: Sequence[str]) -> LimitedRun:
         *(name for name in in_file if name not in surveyed),
         *(item.stack or item.name for item in left if item.kind is not ItemKind.NAME),
         *(editor for part in parts for editor in part.editors),
+        *(["routing"] if limit.routing else ()),
     }
     # A stack without edits counts as left out, because a preview does not show all that it needs.
     has_all_stacks = not any(map(limit.waits, {*in_file, *surveyed}))
-    is_whole = has_all_stacks and not any(step.action for step in skipped)
+    is_whole = has_all_stacks and not limit.routing and not any(step.action for step in skipped)
     own = (item for item in plan.items if item.kind is ItemKind.STACK and item.name in names)
     return LimitedRun(
         limit=replace(limit, checksum=checksum(state.resources, limit), is_whole=is_whole),

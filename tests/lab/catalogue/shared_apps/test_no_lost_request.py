@@ -6,6 +6,7 @@ With -s, it prints the number of requests and the longest wait.
 import http.client
 import json
 import os
+import re
 import secrets
 import ssl
 import time
@@ -235,10 +236,14 @@ class TestOneReplicaBehindAHostname:
     def test_the_chosen_order_is_no_drift(self, lab):
         lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
-    def test_start_does_not_wait_for_a_hostname_that_is_not_deployed(self, lab, site):
-        names = yaml.safe_load(lab.config.read_text())["config"]["cloudlet:names"]
-        change_settings(lab, names=names | {"later": site.names["plain"]})
-        assert "wait" in lab.operations("start", site.uploads.name).ok().output
+    def test_start_waits_neither_for_a_new_hostname_nor_for_a_new_routing(self, lab, site):
+        settings = yaml.safe_load(lab.config.read_text())["config"]
+        routing = settings.get("cloudlet:routing")
+        names = settings["cloudlet:names"] | {"later": site.names["plain"]}
+        change_settings(lab, names=names, routing="mesh" if routing == "host" else "host")
+        started = lab.operations("start", site.uploads.name)
+        change_settings(lab, routing=routing)
+        assert re.search("The edits of .*routing.* wait", started.ok().output)
         assert wait_for(lambda: upload("uploads").status == 200, 30)
         assert upload("later").status != 200
 

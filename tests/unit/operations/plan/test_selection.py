@@ -261,7 +261,7 @@ def test_no_stack_gets_a_routing_that_the_lab_lacks(monkeypatch, deployed, writt
     lab = SimpleNamespace(name="school", resources=lambda: [phone])
     configured = SimpleNamespace(stacks=DEPLOYED, program_stacks={}, routing=deployed)
     monkeypatch.setattr(labs, "configured", lambda _: configured)
-    limited.check_names(lab, ["site"])
+    assert not limited.deployed_routing(lab)
     configured.routing = written
-    with pytest.raises(OperationError, match=r"the edit of routing .*\. Run `make up`"):
-        limited.check_names(lab, ["site"])
+    limited.check_names(lab, ["site"])
+    assert limited.deployed_routing(lab) == deployed
