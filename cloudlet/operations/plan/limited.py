@@ -63,8 +63,8 @@ def check_names(lab: PulumiStack, names: Sequence[str]) -> Collection[str]:
 def deployed_routing(lab: PulumiStack) -> str:
     """Returns the routing that the phones have, if the lab's file names a different one."""
     saved = lab.resources()
-    is_edited = program_lab.routing(saved) != labs.configured(lab).routing
-    return program_lab.routing(saved) if PhoneComponent.all(saved) and is_edited else ""
+    routing = program_lab.routing(saved)
+    return routing if PhoneComponent.all(saved) and routing != labs.configured(lab).routing else ""
 
 
 def prepare(lab: PulumiStack, names: Sequence[str]) -> LimitedRun:

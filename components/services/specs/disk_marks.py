@@ -43,7 +43,7 @@ def mounts_of(spec: ServiceSpec) -> list[MountSpec]:
     for mount in sent_mounts(spec):
         # In a preview, a value from another resource is no string yet.
         if first := slots.first_of(str(mount.get("Source", ""))):
-            mounts += ({**mount, "Source": name} for name in _slot_volumes(spec, first))
+            mounts.extend({**mount, "Source": name} for name in _slot_volumes(spec, first))
         else:
             mounts.append(mount)
     return mounts
