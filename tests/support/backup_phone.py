@@ -102,15 +102,15 @@ key)
 backup)
 	id=$(printf %s%05d "$(date +%s)" $(($$ % 100000)))
 	[ -z "$parent" ] || [ -e "$parent.json" ] || fatal 1 "no matching ID found"
-	[ $# -gt 0 ] || set -- tar -C "$from/$ids" -c --format=posix .
+	[ $# -gt 0 ] || set -- tar -C "$from/$ids" -c --format=posix --xattrs .
 	"$@" >"$id.tar" || exit 1
 	: >"snapshots/$(printf %064d "$id")"
 	printf '{"time":"%s.5Z","hostname":"%s","tags":["%s"],"id":"%s"}' \\
 		"$($BUSYBOX date -ud "@$(date +%s)" +%FT%T)" "$host" "$(echo "$tag" | sed 's/,/","/g')" \\
 		"$id" >"$id.json" ;;
 restore)
-	[ -z "$deletes" ] || find "$target" -mindepth 1 -delete
-	tar -C "$target" -xpf "${ids%:*}.tar" ;;
+	[ -z "$deletes" ] || find "$target" -mindepth 1 -maxdepth 1 -exec rm -rf {} +
+	tar -C "$target" --xattrs -xpf "${ids%:*}.tar" ;;
 copy) cp -r "$there"/*.* "$there/snapshots" . ;;
 forget) for id in $ids; do rm "$id".*; done ;;
 dump) cat "${ids%% *}.tar" ;;

@@ -128,7 +128,7 @@ class Owner:
         """The password from which each key of the volume's repository derives."""
         sources = {
             key_of(volume, password): password
-            for password in ("first", "the-second-password", "third")
+            for password in ("first", "the-second-password", "the-third-password")
         }
         keys = [key.read_text().strip() for key in self.phone.servers.glob(f"*/{volume}/keys/*")]
         return sorted(sources.get(key, f"the key {key}") for key in keys)
@@ -177,7 +177,7 @@ def test_up_changes_the_password_of_every_repository(place, tmp_path, monkeypatc
 )
 def test_the_backups_open_after_two_changes_while_the_nas_was_off(owner, sets, up, lost):
     owner.phone.off("nas")
-    for password in ("the-second-password", "third"):
+    for password in ("the-second-password", "the-third-password"):
         getattr(owner, sets)(password)
         getattr(owner, up)()
     (problem,) = owner.status()
@@ -186,7 +186,7 @@ def test_the_backups_open_after_two_changes_while_the_nas_was_off(owner, sets, u
         owner.loses_phone()
     if "state" in lost:
         owner.laptop.state.clear()
-    owner.assert_recovers("third")
+    owner.assert_recovers("the-third-password")
 
 
 @pytest.mark.parametrize(
@@ -222,9 +222,9 @@ def test_a_password_that_only_a_killed_run_has_deployed_is_kept(owner):
     write(owner.phone.data(PHOTOS), FILES)
     owner.phone.round(seconds=86400)
     assert owner.passwords(PHOTOS) == ["the-second-password"]
-    owner.sets_with_pulumi("third")
+    owner.sets_with_pulumi("the-third-password")
     owner.loses_phone()
-    owner.assert_recovers("third")
+    owner.assert_recovers("the-third-password")
 
 
 def test_git_revert_brings_the_old_password_back(owner):
@@ -390,7 +390,7 @@ def test_a_removed_stacks_backups_get_each_new_password_after_take_overs(owner, 
         Laptop, "read_state", lambda it: {"deployment": {"resources": it.resources()}}
     )
     owner.laptop.state["Volumes"] = {"homes": {REMOVED: ["phone-1"]}}
-    for password in ("the-second-password", "third"):
+    for password in ("the-second-password", "the-third-password"):
         owner.sets(password)
         owner.loses_phone()
         hosts = {"phone-1": owner.phone.host}
@@ -411,7 +411,7 @@ def test_a_folder_that_cannot_be_listed_does_not_count_as_done(owner):
 def test_a_refresh_finds_a_phone_that_has_lost_an_earlier_password(owner):
     owner.sets("two\nlines with ' and $")
     owner.up()
-    owner.sets("third")
+    owner.sets("the-third-password")
     owner.up()
     provider, state = BackupPasswordsProvider(), owner.laptop.state
     assert "drift" not in provider.read("id", state["BackupPasswords"]).outs
