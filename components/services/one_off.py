@@ -22,7 +22,7 @@ from components.remote.sent_mounts import as_mount
 from components.remote.swarm_objects import MountSpec, PortSpec, ServiceSpec
 
 from . import command_start
-from .specs.disk_marks import mounts_of, sent_mounts
+from .specs.disk_marks import sent_mounts
 from .specs.docker_spec import constraints_of
 
 # The container ends, and its service is removed, after so long without a line from the client.
@@ -52,9 +52,15 @@ def name_for(service: str, token: str) -> str:
     return f"run-{token}-{service}"[:LONGEST_SERVICE].rstrip("_-")
 
 
+def _shared_mounts(spec: ServiceSpec) -> list[MountSpec]:
+    """Each slot has its task, so the container gets an anonymous volume there, as under Compose."""
+    return [mount for mount in sent_mounts(spec) if not slots.first_of(mount.get("Source", ""))]
+
+
 def written_data(spec: ServiceSpec) -> list[MountSpec]:
-    """Returns the mounts through which a service writes to its phone's disk."""
-    written = (mount for mount in mounts_of(spec) if not mount.get("ReadOnly"))
+    """Returns the mounts through which a service, and a one-off container of it, write to their
+    phone's disk."""
+    written = (mount for mount in _shared_mounts(spec) if not mount.get("ReadOnly"))
     return [mount for mount in written if storage.is_local_data(as_mount(mount))]
 
 
@@ -108,8 +114,7 @@ def carrier(
     task, label = spec["TaskTemplate"], {ONE_OFF_LABEL: service["Name"]}
     container = task["ContainerSpec"]
     container["Mounts"] = [
-        # Slot 1 has a task of its own, so the container gets an anonymous volume, as under Compose.
-        *(mount for mount in sent_mounts(spec) if not slots.first_of(mount.get("Source", ""))),
+        *_shared_mounts(spec),
         *(
             MountSpec(Type="bind", Source=path, Target=_tool(path), ReadOnly=True)
             for path in busybox

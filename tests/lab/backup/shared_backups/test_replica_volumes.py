@@ -82,6 +82,10 @@ class TestVolumesOfSeveralTasks:
         copies = versioned_app.set_aside(lab, *tasks.phones())
         assert len([name for name in copies if name.startswith(tasks.stack.name)]) == 3
 
+    def test_a_one_off_container_stops_no_replica(self, lab, tasks):
+        words = ("--entrypoint=", f"{tasks.stack.name}_web", "test", "!", "-e", "/data/mark")
+        lab.operations("run", *words).ok()
+
     def test_a_move_takes_all_slots_along(self, lab, tasks):
         target = min({*lab.value("phones")} - {*tasks.phones()})
         lab.operations("move", f"{tasks.stack.name}_of-web-data", target, "--yes").ok()

@@ -82,8 +82,10 @@ def test_a_writer_takes_the_guard_port_and_a_reader_cannot_write() -> None:
 
 def test_the_container_shares_no_volume_of_a_slot_with_a_running_replica() -> None:
     source = 'x_of-db-data{{if ne .Task.Slot "1"}}.slot-{{.Task.Slot}}{{end}}'
-    spec = carrier(database(Mounts=[{"Type": "volume", "Source": source, "Target": "/data"}]))
-    assert not one_off.written_data(spec)
+    db = database(Mounts=[{"Type": "volume", "Source": source, "Target": "/data"}])
+    mounts = carrier(db)["TaskTemplate"]["ContainerSpec"]["Mounts"]
+    assert "/data" not in [mount["Target"] for mount in mounts]
+    assert not one_off.must_be_alone(db["Spec"], OneOff())
 
 
 def test_a_busybox_with_libraries_runs_through_its_own_loader() -> None:
