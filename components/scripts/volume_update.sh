@@ -15,7 +15,9 @@
 #   volume_update.sh links           prints those names
 #   volume_update.sh overwrite NAME VOLUME PRESENT
 #                                    as `back`, but gives such a bind mount the files at once
-#   volume_update.sh kept            prints NAME PURPOSE STACK for each complete copy that `keep` has made
+#   volume_update.sh kept            prints NAME PURPOSE STACK for each complete copy that `keep` has made, and then PHONE TIME
+#                                    if its files are in a scheduled backup
+#   volume_update.sh lacks NAME      prints `yes` if that copy was given up for lack of room
 #   volume_update.sh back NAME VOLUME PRESENT
 #                                    stages the files of the copy NAME, for `volume_replace.sh commit`. PRESENT is the copy
 #                                    of the volume's present files. Without room, it prints `linked`: then NAME must go
@@ -34,7 +36,6 @@
 . include/pauses.sh
 
 MARK=cloudlet.put-back
-PURPOSE=cloudlet.purpose
 # A copy leaves so much of the disk to the services.
 SPARE_KB=102400
 
@@ -327,9 +328,18 @@ kept() {
 	for own in "$volumes"/*.moved-*; do
 		if is_kept "${own##*/}"; then
 			read -r purpose <"$own/$PURPOSE"
-			echo "${own##*/} $purpose"
+			echo "${own##*/} $purpose$(sed 's/^/ /' "$own/$SCHEDULED" 2>/dev/null)"
 		fi
 	done
+}
+
+lacks() {
+	if ! folder_of "$1" >/dev/null; then
+		confirm_missing "$1"
+		echo yes
+	elif [ -e "$volumes/$1/$SCHEDULED" ] && [ ! -s "$volumes/$1/$SCHEDULED" ]; then
+		echo yes
+	fi
 }
 
 # mark_for_back NAME PRESENT: marks what has changed since the copy NAME
@@ -398,6 +408,11 @@ is_beside_volumes() { [ "$(disk_of "$1")" = "$(disk_of "$(readlink -f "$volumes"
 # overwrite_folder NAME VOLUME PRESENT FOLDER
 overwrite_folder() {
 	local errors
+	if [ ! -s "$volumes/$1/$COPIED_STATE" ] && ! is_beside_volumes "$4"; then
+		# No file of the folder has a line of this state, so all are copied.
+		into "$volumes/$1/$COPIED_STATE.new" state_of "$volumes/$1/_data" || die "the old files of $2 cannot be listed"
+		mv "$volumes/$1/$COPIED_STATE.new" "$volumes/$1/$COPIED_STATE"
+	fi
 	# Without a state, an earlier run may have begun to link the files.
 	if [ -s "$volumes/$1/$COPIED_STATE" ]; then
 		begin_duplicate "$volumes/$3"
@@ -409,8 +424,6 @@ overwrite_folder() {
 		if fits 0 || ! is_beside_volumes "$4"; then
 			die "the old files of $2 cannot be copied; check that its disk is not full ($(echo "$errors" | head -n 1))"
 		fi
-	elif ! is_beside_volumes "$4"; then
-		die "the backup of $2 lacks the list of its files; copy them from the volume $1 to $4 by hand"
 	fi
 	free_for_links "$1" "$2"
 	find "$4/" -mindepth 1 -maxdepth 1 -exec rm -rf {} +
@@ -478,16 +491,6 @@ end_trial() {
 	touch "$LOOK_NOW"
 }
 
-# with_copy NAME COMMAND...: a first pass may take an hour, so it makes only the commands for its own copy wait
-with_copy() {
-	local lock="/run/cloudlet-update.$1"
-	shift
-	{
-		flock 8
-		"$@"
-	} 8>"$lock"
-}
-
 main() {
 	local task="$1"
 	shift
@@ -498,7 +501,7 @@ main() {
 	free) free_disk "$@" ;;
 	end) end_trial "$@" ;;
 	room) free_kb "$volumes" ;;
-	kept | needs | link | links) "$task" "$@" ;;
+	kept | lacks | needs | link | links) "$task" "$@" ;;
 	prepare) with_copy "$2" prepare "$@" ;;
 	keep) with_copy "$2" exclusively keep "$@" ;;
 	drop)

@@ -57,6 +57,7 @@ while [ $# -gt 0 ]; do
 	--password-file) password=$2; shift ;;
 	--new-password-file) new=$2; shift ;;
 	--target) target=$2; shift ;;
+	--delete) deletes=yes ;;
 	--parent=*) parent=${1#*=} ;;
 	--) shift; break ;;
 	--time | --include) shift ;;
@@ -104,13 +105,15 @@ key)
 backup)
 	id=$(printf %s%05d "$(date +%s)" $(($$ % 100000)))
 	[ -z "$parent" ] || [ -e "$parent.json" ] || fatal 1 "no matching ID found"
-	[ $# -gt 0 ] || set -- tar -C "$from/$ids" -c --format=posix .
+	[ $# -gt 0 ] || set -- tar -C "$from/$ids" -c --format=posix --xattrs .
 	"$@" >"$id.tar" || exit 1
 	: >"snapshots/$(printf %064d "$id")"
 	printf '{"time":"%s.5Z","hostname":"%s","tags":["%s"],"id":"%s"}' \\
 		"$($BUSYBOX date -ud "@$(date +%s)" +%FT%T)" "$host" "$(echo "$tag" | sed 's/,/","/g')" \\
 		"$id" >"$id.json" ;;
-restore) tar -C "$target" -xpf "${ids%:*}.tar" ;;
+restore)
+	[ -z "$deletes" ] || find "$target" -mindepth 1 -maxdepth 1 -exec rm -rf {} +
+	tar -C "$target" --xattrs -xpf "${ids%:*}.tar" ;;
 copy) cp -r "$there"/*.* "$there/snapshots" . ;;
 forget) for id in $ids; do rm "$id".*; done ;;
 dump) cat "${ids%% *}.tar" ;;

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 
 from components.base.absolute_paths import normalized
 from components.base.slow_hash import slow_hash
+from components.compose import slots
 
 from . import data_paths, last_mounts, listings
 from .data_paths import Backing, DataPath
@@ -27,11 +28,13 @@ class Lookups:
     ``has_files`` tells whether a service has written files into a folder of a volume.
     ``declared_by`` returns the ``VOLUME`` paths of an image that has run on a volume.
     ``listed`` returns what the phones have in a folder of their own or of a volume.
+    ``phone_named`` returns the phone that a constraint means; empty if that may be any.
     """
 
     has_files: Callable[[str, str], bool | None] = lambda _volume, _folder: None
     declared_by: Callable[[str, str], Collection[str] | None] = lambda _image, _volume: None
     listed: Callable[[DataPath], Listings] = lambda _path: listings.UNKNOWN
+    phone_named: Callable[[str], str] = lambda name: name
 
 
 NO_LOOKUPS = Lookups()
@@ -112,7 +115,9 @@ class _Comparison:
     def findings(self) -> Iterator[Abandoned | Displaced]:
         for before in self._data_paths():
             after = data_paths.at(self._paths, before.target)
-            is_same = before.has_same_files(after)
+            # The volume of a further slot stays with that of slot 1, also while it has no replica.
+            is_same = replace(before, source=slots.split(before.source)[0]).has_same_files(after)
+            is_same |= before.has_same_files(after)
             if not is_same and not self._is_replaced(before, after):
                 if self._has_data(before, after):
                     yield self._finding(before, after)
@@ -155,13 +160,19 @@ class _Comparison:
                 return False
             return not after.subpath or bool(self.lookups.has_files(after.source, after.subpath))
         if after.backing is Backing.UNSEEN:
-            return listings.has_arrived(self._listed(before), self._listed(after), after.phone)
+            phone = self.lookups.phone_named(after.phone)
+            return listings.has_arrived(self._last_listed(before), self._listed(after), phone)
         is_mounted = any(path.target == after.target for path in self._paths)
         return is_mounted and after.backing is Backing.GIVEN
 
     def _listed(self, path: DataPath) -> Listings:
         can_list = path.folder or path.backing is Backing.VOLUME
+        path = replace(path, phone=self.lookups.phone_named(path.phone))
         return self.lookups.listed(path) if can_list else listings.UNKNOWN
+
+    def _last_listed(self, before: DataPath) -> Listings:
+        """Other phones may have unrelated files at the path of a service whose file names none."""
+        return self._listed(replace(before, phone=before.phone or self.last.phone))
 
     def _is_stale(self, after: DataPath) -> bool:
         """Whether the service returns to a volume that it has left, as after `git revert`."""
@@ -175,7 +186,7 @@ class _Comparison:
 
     def _has_data(self, before: DataPath, after: DataPath) -> bool:
         if before.backing is Backing.UNSEEN:
-            return listings.has_files(self._listed(before)) is not False
+            return listings.has_files(self._last_listed(before)) is not False
         if self._volume(before).is_empty:
             return False
         # A mirrored folder counts here, since a second volume for it is most likely a mistake.
