@@ -16,6 +16,7 @@ from bench import (
     daily,
     data,
     data_files,
+    encryption,
     failover,
     idle,
     plain,
@@ -113,6 +114,9 @@ def parser() -> argparse.ArgumentParser:
     one.add_argument(
         "--warm-up", type=float, default=8.0, metavar="MINUTES", help="before both (default: 8)"
     )
+    one = add(_encryption, "measure what WireGuard costs, beside the same lab without it")
+    one.add_argument("--runs", type=count, default=3)
+    one.add_argument("--minutes", type=float, default=2.0, help="idle, and under load (default: 2)")
     add(_report, "print the table, and write the picture of docs/internals/performance.md")
     return made
 
@@ -323,6 +327,14 @@ def _failover(arguments: argparse.Namespace) -> None:
     cluster = _cluster(arguments)
     try:
         failover.measure(cluster, 60 * arguments.minutes, 60 * arguments.warm_up, echo)
+    finally:
+        cluster.remove_phones()
+
+
+def _encryption(arguments: argparse.Namespace) -> None:
+    cluster = _cluster(arguments)
+    try:
+        encryption.compare(cluster, arguments.runs, arguments.minutes, echo)
     finally:
         cluster.remove_phones()
 

@@ -74,6 +74,7 @@ class Cluster:
     folder: Path
     speeds: Speeds = UNLIMITED
     registry: bool = False
+    encrypt: bool = True
 
     @property
     def stack_file(self) -> str:
@@ -94,6 +95,8 @@ class Cluster:
         settings = yaml.safe_load(self._lab("config", str(phones)))["config"]
         if self.registry:
             settings["cloudlet:registry"] = {"phone": "phone-1"}
+        if not self.encrypt:
+            settings["cloudlet:swarm"] = {"encrypt": False}
         self._write(settings)
         if self.speeds:
             docker = LocalDaemon(log=print).ensure()
@@ -154,6 +157,11 @@ class Cluster:
             for first in (("stack", "init", "dev"), UP.arguments):
                 measure(["pulumi", *first], folder, environment).checked(EMPTY)
         return measure(["pulumi", *step.arguments], folder, environment).checked(EMPTY)
+
+    def idle(self, minutes: float) -> str:
+        """Returns the table of what the idle phones use in this time."""
+        options = [f"--stack={STACK}", f"--config-file={self.config}", f"--minutes={minutes}"]
+        return self.command([sys.executable, "-m", "bench", "idle", *options]).output
 
     def environment(self) -> Mapping[str, str]:
         variables = {
@@ -237,9 +245,7 @@ def lifecycle(
     measurements: dict[str, Measured] = {}
     for step in steps:
         if step is DESTROY and idle_minutes:
-            options = [f"--stack={STACK}", f"--config-file={cluster.config}"]
-            idle = [sys.executable, "-m", "bench", "idle", *options, f"--minutes={idle_minutes}"]
-            echo(cluster.command(idle).output)
+            echo(cluster.idle(idle_minutes))
         measurements[step.name] = done = cluster.run(step)
         echo(f"{phones} phones, {step.name}: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
         if step is UP:
