@@ -453,14 +453,18 @@ def _await_image(props: RolloutInputs) -> None:
 def _move_unnamed_data(
     manager: Engine, props: RolloutInputs, running: ServiceObject, *, restarts: bool
 ) -> bool:
-    """Saves the data of a task that the new spec replaces. Returns whether data has moved, so that
-    the old spec, which lacks the new volume, must not come back."""
+    """Saves the data of a task that the new spec replaces. Returns whether it has stopped the
+    service, whose old spec must then not come back: it may lack the new volume."""
     spec = whole_numbers(props["spec"])
     changed = changed_keys(spec, running["Spec"])
     is_replaced = touches(changed, "TaskTemplate") or "ports" in changed or not props["replicas"]
     is_new = EARLY_LABEL in running["Spec"].get("Labels", {}) or image_of(running["Spec"]) == "none"
     has_image = image_record_in(props).get("image")
-    if is_new or not (is_replaced or restarts) or not has_image:
+    if is_new or not has_image:
+        return False
+    if not (
+        is_replaced or restarts or anonymous_volumes.needs_new_slots(manager, running["Spec"], spec)
+    ):
         return False
     return anonymous_volumes.carry_over(manager, host_cache.all_hosts(manager), spec, echo_once)
 

@@ -9,24 +9,27 @@ from typing import Any
 
 from components.base.retries import attempts
 from components.compose import slots
-from components.compose.identifiers import NAMESPACE_LABEL
+from components.compose.identifiers import LEAVES_VOLUME_LABEL, NAMESPACE_LABEL, PHONE_LABEL
 from components.compose.report import one_line
 from components.compose.storage import home_constraint
 from components.project.hints import hint
 from components.remote.engine_api import Engine, engine, suppress_status
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import inspect_service, name_of, nodes_by_id, update_spec
-from components.remote.swarm_objects import MountSpec, ServiceSpec
+from components.remote.swarm_objects import MountSpec, ServiceSpec, TaskObject
+from components.services.readiness.convergence import ALIVE
+from components.services.specs import update_order
 from components.services.specs.disk_marks import mounts_of, sent_mounts
 from components.services.specs.docker_spec import constraints_of
 from components.services.stopping import drain
 from components.services.unnamed_data import UnnamedData, advice, can_be_kept, parse
 from components.storage.downgrades import image_records
 
-from . import in_swarm, on_phones, replacing
+from . import in_swarm, on_phones, replacing, replica_checks
 from .scan_model import MOVED
 
-# The label of a service that is stopped while its data moves. It names the data's phones.
+# The label of a service that is stopped while its data moves, or for new slots. It names the data's
+# phones, if any.
 MOVING_FROM = "cloudlet.unnamed-data-on"
 _TASK_LABEL = "com.docker.swarm.task.name"
 
@@ -56,6 +59,13 @@ def refuse_stop(
             _refuse(_of_tasks(manager, hosts, spec["Name"]))
 
 
+def needs_new_slots(manager: Engine, running: ServiceSpec, new: ServiceSpec) -> bool:
+    """Returns whether :func:`carry_over` stops the service even if it has no unnamed data."""
+    return replica_checks.slots_matter(running, new) and replica_checks.need_new_slots(
+        running, new, _wanted_tasks(manager, service=new["Name"])
+    )
+
+
 # A Docker that updates several services may answer late.
 _BUSY_PAUSES = (2.0, 10.0)
 
@@ -64,18 +74,24 @@ def carry_over(
     manager: Engine, hosts: Mapping[str, Host], new: ServiceSpec, echo: Callable[[str], None]
 ) -> bool:
     """Moves a service's unnamed data into the volumes that its spec ``new`` mounts at the same
-    paths. Returns whether it has stopped the service for that; the caller must then send ``new``.
+    paths. Returns whether it has stopped the service for that, or so that Swarm numbers its
+    replicas from 1; the caller must then send ``new``.
 
     Raises:
-        PhoneError: ``new`` would lose the data, or a step has failed. The next call resumes.
+        PhoneError: ``new`` would lose the data, its replicas do not fit on their volumes' phone, or
+            a step has failed. The next call resumes.
     """
     name, mounts = new["Name"], {mount["Target"]: mount for mount in sent_mounts(new)}
     holder = f"cloudlet-keeps-{name}"
-    resumed = inspect_service(manager, name)["Spec"].get("Labels", {}).get(MOVING_FROM, "")
+    running = inspect_service(manager, name)["Spec"]
+    is_stopping = MOVING_FROM in running.get("Labels", {})
+    resumed = running.get("Labels", {}).get(MOVING_FROM, "")
+    if not is_stopping:
+        _refuse_crowding(manager, running, new)
     if phones := [hosts[phone] for phone in resumed.split() if phone in hosts]:
         unnamed = [one for host in phones for one in _held(host, holder, name)]
     else:
-        unnamed = [*map(_with_slot, _of_tasks(manager, hosts, name))]
+        unnamed = _renumbered(manager, new, [*map(_with_slot, _of_tasks(manager, hosts, name))])
     _refuse(one for one in unnamed if one.data.path not in mounts)
     volumes = {
         one: slots.name_for(first, one.slot) if (first := slots.first_of(source)) else source
@@ -83,8 +99,8 @@ def carry_over(
         if mounts[one.data.path]["Type"] == "volume"
         if (source := mounts[one.data.path].get("Source"))
     }
-    if not volumes:
-        return bool(resumed)
+    if not (volumes or needs_new_slots(manager, running, new)):
+        return is_stopping
     targets = _targets(manager, hosts, new, volumes)
     replacing.check_room([*targets.values()])
     by_phone: dict[str, list[_TaskData]] = {}
@@ -106,6 +122,47 @@ def carry_over(
                 with suppress_status(HTTPStatus.NOT_FOUND), suppress_status(HTTPStatus.CONFLICT):
                     client.delete(f"/volumes/{one.data.volume}")
     return True
+
+
+def _wanted_tasks(manager: Engine, **only: str) -> list[TaskObject]:
+    filters = {key: [value] for key, value in only.items()}
+    return manager.get("/tasks", filters=filters | {"desired-state": ["running"]})
+
+
+def _refuse_crowding(manager: Engine, running: ServiceSpec, new: ServiceSpec) -> None:
+    """Raises PhoneError if ``new`` brings the replicas to a phone on which some would not start."""
+    if not update_order.reservation(new["TaskTemplate"]):
+        return
+    if not (volumes := replica_checks.new_pins(running, new)):
+        return
+    name, nodes = new["Name"], {name_of(node): node for node in nodes_by_id(manager).values()}
+    homes = [phone for phone in in_swarm.homes(manager).get(volumes[0], ()) if phone in nodes]
+    if len(homes) != 1:
+        return
+    own = {task["ID"] for task in _wanted_tasks(manager, service=name)}
+    tasks = _wanted_tasks(manager, node=nodes[homes[0]]["ID"])
+    others = [task for task in tasks if task["ID"] not in own and task["Status"]["State"] in ALIVE]
+    if not replica_checks.fit(new, nodes[homes[0]], others):
+        raise PhoneError(
+            one_line(
+                f"{name} is not updated: its replicas must all run on the phone with {volumes[0]}, "
+                f"but {homes[0]} cannot reserve what they ask for together. Lower their "
+                f"reservations; or choose a larger phone with the constraint node.labels."
+                f"{PHONE_LABEL}; or write placement.max_replicas_per_node, for separate data on "
+                f'each phone; or, if the data may be lost, write {LEAVES_VOLUME_LABEL}: "true" '
+                "under deploy.labels"
+            )
+        )
+
+
+def _renumbered(manager: Engine, new: ServiceSpec, unnamed: list[_TaskData]) -> list[_TaskData]:
+    """Returns the data with the slots that its replicas have after a stop."""
+    replicas = replica_checks.replicas_of(new)
+    if not 0 < replicas < max((one.slot for one in unnamed), default=0):
+        return unnamed
+    tasks = _wanted_tasks(manager, service=new["Name"])
+    numbers = replica_checks.new_slots((one.slot for one in unnamed), tasks, replicas)
+    return [replace(one, slot=numbers.get(one.slot, one.slot)) for one in unnamed]
 
 
 def _targets(
@@ -150,7 +207,7 @@ def _refuse(endangered: Iterable[_TaskData]) -> None:
 
 def _of_tasks(manager: Engine, hosts: Mapping[str, Host], service: str) -> list[_TaskData]:
     """Returns the unnamed data of a service's tasks, on the phones that are up."""
-    tasks = manager.get("/tasks", filters={"service": [service], "desired-state": ["running"]})
+    tasks = _wanted_tasks(manager, service=service)
     used = {task.get("NodeID") for task in tasks}
     nodes = (node for key, node in nodes_by_id(manager).items() if key in used) if tasks else ()
     phones = {name_of(node) for node in nodes if node["Status"]["State"] == "ready"}
@@ -241,5 +298,6 @@ def _copy(
     line = f"{data.service}: moved the data of {data.path} into {target.volume}"
     if MOVED in target.volume:
         command = hint("restore", volumes=target.volume)
-        line += f", because its new volume is in use or has files; `{command}` uses that data"
+        reason = "its replica is removed, or its new volume is in use or has files"
+        line += f", because {reason}; `{command}` uses that data"
     echo(one_line(line))
