@@ -13,7 +13,7 @@ from . import slots
 from .folders.data_folders import key_of
 from .identifiers import NAMESPACE_LABEL
 from .model import Mount, Service
-from .storage import leaves_volume, shares_a_phone
+from .storage import is_image_volume, leaves_volume, shares_a_phone
 
 
 def keeps_image_volumes(service: Service) -> bool:
@@ -49,7 +49,8 @@ def without_anonymous(stack: str, service: Service) -> Service:
 
 def with_slots(stack: str, service: Service) -> Service:
     """Returns the service with those volumes once for each replica, if two may share a phone.
-    Otherwise each phone has its own volume of one name."""
+    Otherwise each phone has its own volume of one name. Spread replicas, which get no pin, are no
+    exception: two of them on one phone must not write the same files."""
     if not shares_a_phone(service):
         return service
     further = (
@@ -59,6 +60,16 @@ def with_slots(stack: str, service: Service) -> Service:
         for slot in range(2, service.replicas + 1)
     )
     return replace(service, mounts=(*service.mounts, *further))
+
+
+def without_slots(service: Service) -> Service:
+    """Reverses :func:`with_slots`."""
+    mounts = (
+        mount
+        for mount in service.mounts
+        if not is_image_volume(service, mount) or slots.split(mount.source)[1] == 1
+    )
+    return replace(service, mounts=tuple(mounts))
 
 
 def _named(stack: str, service: Service, mount: Mount) -> Mount:

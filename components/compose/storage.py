@@ -5,7 +5,8 @@ Placement, draining, upgrades, backups and restore all follow these rules.
 
 from collections.abc import Iterable, Mapping
 
-from .folders.data_folders import is_release
+from . import slots
+from .folders.data_folders import is_release, key_of
 from .identifiers import FOLDERS_LABEL, LEAVES_VOLUME_LABEL, VOLUME_LABEL
 from .keys.labels import is_on
 from .model import Mount, Service
@@ -106,6 +107,20 @@ def volumes_to_pin(service: Service) -> tuple[str, ...]:
         and "{{" not in mount.source
     }
     return tuple(sorted(names))
+
+
+def is_image_volume(service: Service, mount: Mount) -> bool:
+    """Whether cloudlet has named the volume, for an image's ``VOLUME`` or a bare path."""
+    key = key_of(service.name + mount.target, "of")
+    return mount.type == "volume" and slots.split(mount.source)[0].endswith(f"_{key}")
+
+
+def spread_image_volumes(service: Service) -> set[str]:
+    """Returns the volumes that cloudlet has named for a service that its file spreads over phones.
+    The file has not asked for them, so they must not cause a refusal that can be avoided."""
+    if service.mode != "global" and not _is_spread(service):
+        return set()
+    return {mount.source for mount in service.mounts if is_image_volume(service, mount)}
 
 
 def phone_folders(service: Service) -> dict[str, bool]:

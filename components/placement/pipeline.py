@@ -10,7 +10,7 @@ import zlib
 from collections.abc import Container, Iterable, Mapping
 from dataclasses import dataclass, replace
 
-from components.compose import Service, StackSpec, storage
+from components.compose import Service, StackSpec, image_volumes, storage
 from components.compose.folders.data_folders import is_release
 from components.compose.identifiers import (
     GUARD_PORTS,
@@ -112,11 +112,19 @@ def _route_on_host(service: Service, ingress: Ingress) -> Service:
     service = _stop_first(replace(service, ports=ports))
     if service.mode != "replicated":
         return service
-    if not ingress.entry_moves or not service.replicas or has_data(service):
+    if not ingress.entry_moves or not service.replicas or has_data(_with_shared_mounts(service)):
         return _constrain(service, _on_phone(ingress.entry_phone))
     if not is_single_task(service):
-        service = replace(service, mode="global")
+        service = replace(image_volumes.without_slots(service), mode="global")
     return _constrain(service, "node.role == manager")
+
+
+def _with_shared_mounts(service: Service) -> Service:
+    """Leaves out the volumes of which each replica has its own, as each manager then can."""
+    if service.replicas == 1 or is_single_task(service):
+        return service
+    mounts = (mount for mount in service.mounts if not storage.is_image_volume(service, mount))
+    return replace(service, mounts=tuple(mounts))
 
 
 def has_data(service: Service) -> bool:

@@ -66,7 +66,8 @@ def _reasons(
                     f"it a service of {stack.name} that runs on one phone"
                 )
     for key, service in stack.services.items():
-        left = sorted({*storage.writable_sources(service)} - group.volumes.keys())
+        written = {*storage.writable_sources(service)} - storage.spread_image_volumes(service)
+        left = sorted(written - group.volumes.keys())
         if left and storage.needs_its_data(service):
             yield (
                 f"{key} writes to {left[0]}, which gets no standby. Use a named volume on one "

@@ -94,7 +94,7 @@ def unpinned_volumes(
     lab: DeployedLab, volumes: mounted.VolumeInventory, phones: Collection[str]
 ) -> list[str]:
     """Returns the volumes in use on ``phones`` whose service Swarm may reschedule on another phone,
-    without its data."""
+    without its data. The file of spread replicas allows that for their image's ``VOLUME``."""
     nodes = [
         constraints.Node(name=name, role=phone.role, labels=phone.labels)
         for name, phone in lab.configured.phones.items()
@@ -104,7 +104,7 @@ def unpinned_volumes(
         for held in volumes.held
         if held.containers
         and held.phone in phones
-        and not held.volume.everywhere
+        and not (held.volume.everywhere or held.volume.is_spread)
         and not held.volume.home
         and len(constraints.candidates(Placement(constraints=held.volume.constraints), nodes) or ())
         > 1

@@ -18,7 +18,7 @@ from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_objects import ServiceObject
 from components.services.specs.disk_marks import mounts_of
 from components.services.specs.docker_spec import constraints_of, is_remote_mount
-from components.storage.volumes import in_swarm
+from components.storage.volumes import in_swarm, renewal
 
 NONE = "none"
 TIMEOUT_SECONDS = 30.0
@@ -32,6 +32,7 @@ class MountedVolume:
     ``command``, if set, runs in a container of ``services[0]`` and prints a tar backup of the
     volume. ``everywhere`` is set for a global service, which has a separate volume on each phone.
     ``home`` names the phones with its current data; it is empty if an older cloudlet ran `up`.
+    ``is_spread`` is set if cloudlet has named it for replicas that their file spreads over phones.
     """
 
     name: str
@@ -41,6 +42,7 @@ class MountedVolume:
     command: str = ""
     everywhere: bool = False
     home: tuple[str, ...] = ()
+    is_spread: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -120,6 +122,8 @@ def parse(services: Iterable[ServiceObject]) -> dict[str, MountedVolume]:
         spec = service["Spec"]
         labels: dict[str, str] = spec.get("Labels") or {}
         stack = labels.get(NAMESPACE_LABEL, "")
+        has_replicas = spec["Mode"].get("Replicated", {}).get("Replicas", 0) > 1
+        own = renewal.anonymous_volumes(spec) if stack and has_replicas else {}
         for mount in mounts_of(spec):
             name = mount.get("Source", "")
             if not stack or mount["Type"] != "volume" or not name or is_remote_mount(mount):
@@ -134,6 +138,7 @@ def parse(services: Iterable[ServiceObject]) -> dict[str, MountedVolume]:
                 constraints=tuple(constraints_of(spec)),
                 command=labels.get(key) or labels.get(BACKUP_LABEL + name, ""),
                 everywhere="Global" in spec["Mode"],
+                is_spread=name in own and home_constraint(name) not in constraints_of(spec),
             )
             options = mount.get("VolumeOptions") or {}
             is_external = NAMESPACE_LABEL not in (options.get("Labels") or ())

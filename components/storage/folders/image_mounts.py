@@ -77,9 +77,11 @@ class ImageMounts:
 
     def _is_unread(self, name: str, service: Service) -> bool:
         """Returns whether a running service gets its volumes without an edit. Host routing may have
-        made it global: a volume would change its mode, which deletes the tasks with their data."""
+        made a single replica global: a volume would change its mode, which deletes the tasks with
+        their data."""
         last = self.last.services.get(name)
-        if last is None or (name in self.last.global_services and service.mode != "global"):
+        is_single = service.mode != "global" and service.replicas <= 1
+        if last is None or (name in self.last.global_services and is_single):
             return False
         return last.definition == (_NONE.definition if service.as_compose else "")
 

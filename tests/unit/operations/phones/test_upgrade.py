@@ -207,10 +207,8 @@ def test_the_next_phone_waits_until_the_services_run_that_ran_before(
     assert phones.log == steps("phone-4")
 
 
-def held(name: str, phone: str, *constraints: str, everywhere: bool = False) -> PhoneVolume:
-    used = MountedVolume(
-        name=name, stack="", services=(), constraints=constraints, everywhere=everywhere
-    )
+def held(name: str, phone: str, *constraints: str, **facts: Any) -> PhoneVolume:
+    used = MountedVolume(name=name, stack="", services=(), constraints=constraints, **facts)
     return PhoneVolume(volume=used, phone=phone, containers=(("a", "b"),))
 
 
@@ -221,6 +219,7 @@ def test_a_service_that_could_lose_sight_of_its_volume_needs_a_yes(
         held("free", "phone-2"),
         held("tied", "phone-2", "node.labels.cloudlet.phone == phone-2"),
         held("agents", "phone-2", everywhere=True),
+        held("of-spread-data", "phone-2", is_spread=True),
         held("elsewhere", "phone-3"),
     )
     found = VolumeInventory(held=volumes, used={}, unreachable={})
