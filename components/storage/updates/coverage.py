@@ -1,11 +1,11 @@
 """Decides which of a stack's data gets a pre-update backup. Does no I/O."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 from typing import Self
 
-from components.compose import Mount, Service, StackSpec, storage
+from components.compose import Mount, Service, StackSpec, slots, storage
 from components.placement.constraints import names_one_phone
 from components.storage.downgrades import downgrade_inputs
 from components.storage.volumes import consent
@@ -34,7 +34,8 @@ class Coverage:
     """The names of all other data, each with the reason why it can get no backup."""
 
     @classmethod
-    def of(cls, spec: StackSpec) -> Self:
+    def of(cls, spec: StackSpec, keeping: Container[str] = ()) -> Self:
+        """``keeping`` has Swarm's names of the services that get no different image."""
         written, phrases = [*_written(spec)], Consent.of(spec).phrases
         waived = {
             mount.source for name, _, mount in written if consent.never_backed_up(name) in phrases
@@ -47,6 +48,11 @@ class Coverage:
                 lacking[name] = "is on network storage"
             elif storage.leaves_volume(service.labels):
                 # The user has said that the service can do without these files.
+                continue
+            elif f"{spec.name}_{service.name}" in keeping and (
+                mount.source in storage.spread_image_volumes(service)
+            ):
+                # Only this service mounts them, so the new images cannot change them.
                 continue
             elif any(PurePosixPath(mount.source) in PurePosixPath(one).parents for one in waived):
                 lacking[name] = "has a folder inside it that a rollback must leave as it is"
@@ -64,8 +70,9 @@ class Coverage:
     @property
     def phrases(self) -> list[str]:
         """The words with which the user leaves each part of the data out."""
-        names = [*(_short(self.stack, name) for name in self.names), *self.lacking]
-        return [*map(consent.never_backed_up, names)]
+        further = {name for name in self.volumes if slots.split(name)[1] > 1}
+        own = (_short(self.stack, name) for name in self.names if name not in further)
+        return [*map(consent.never_backed_up, [*own, *self.lacking])]
 
 
 def is_sidecar(service: Service) -> bool:
@@ -74,10 +81,13 @@ def is_sidecar(service: Service) -> bool:
 
 
 def _written(spec: StackSpec) -> Iterator[tuple[str, Service, Mount]]:
-    """Yields the mounts of written data, each with its name in the label ``cloudlet.accept``."""
+    """Yields the mounts of written data, each with its name in the label ``cloudlet.accept``. The
+    name of slot 1 stands for the volumes of all replicas."""
     for key, service in downgrade_inputs.own_services(spec).items():
         for mount in filter(storage.is_written_data, service.mounts):
             name = f"{key}:{mount.target}" if mount.type == "bind" else mount.source
+            if storage.is_image_volume(service, mount):
+                name = slots.split(name)[0]
             yield _short(spec.name, name), service, mount
 
 

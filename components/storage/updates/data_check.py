@@ -205,10 +205,19 @@ class DataCheck:
         if resumed:
             return "", self._resumed(spec, planned, resumed)
         if self._new_on_data(spec.name, planned, verdict):
-            coverage = Coverage.of(spec)
+            coverage = Coverage.of(spec, self._without_other_image(planned))
             if coverage.names or coverage.lacking:
                 return self._plan(spec, coverage, planned, verdict, given)
         return self._unnamed_data(spec.name, planned, given), None
+
+    def _without_other_image(self, planned: Sequence[PlannedService]) -> set[str]:
+        """Returns the services that keep their image, or are new."""
+        images = {service.service: service.image for service in self._versions.view.deployed}
+        return {
+            one.service
+            for one in planned
+            if one.service not in images or is_same_image(images[one.service], one.image)
+        }
 
     def _new_on_data(
         self, stack: str, planned: Sequence[PlannedService], verdict: VersionVerdict

@@ -6,16 +6,19 @@ from pathlib import Path
 
 import pytest
 
+from cloudlet.operations.volumes import mounted
 from components.compose import ComposeError, load
 from components.compose.model import ImageVolumes
 from components.images.builds import dockerfile_volumes
-from components.placement import writers
+from components.placement import diagnostics, protection, writers
+from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, place
 from components.services.specs.disk_marks import sent_mounts
 from components.services.specs.docker_spec import service_spec
 from components.state import volumes as legacy_volumes
 from components.storage.folders import last_deployment
 from components.storage.folders.image_mounts import ImageMounts
+from components.storage.updates.coverage import Coverage
 from components.storage.volumes import in_swarm
 from tests.support.compose_app import ROLLOUT, ComposeApp
 from tests.unit.services.specs.test_docker_spec import AROUND
@@ -154,11 +157,11 @@ def test_a_preview_names_the_restart_of_a_running_service_or_that_it_cannot_know
     assert not under_file(last_deployment.NOTHING, query_unread=pytest.fail).warnings
 
 
-def placed(deploy, image="web:1"):
-    text = f"services: {{web: {{image: '{image}', deploy: {deploy}}}}}"
+def placed(deploy, image="web:1", keys="", **ingress):
+    text = f"services: {{web: {{image: '{image}', deploy: {deploy}, {keys}}}}}"
     spec = load(text, source="app.yml", stack="app", variables={}, read=lambda path: path)
     spec = ImageMounts(query=lambda _: ["/store/data"]).add(spec, {}, Path())
-    return place({"app": spec}, Ingress())["app"]
+    return place({"app": spec}, Ingress(**ingress))["app"]
 
 
 def test_each_replica_has_its_own_volume_and_all_stay_on_one_phone():
@@ -179,6 +182,59 @@ def test_tasks_on_different_phones_have_one_guarded_volume_on_each(deploy):
     spec = placed(deploy)
     service = spec.services["web"]
     assert (sources(spec), service.pinned_volumes, bool(service.guard_port)) == ([VOLUME], (), True)
+
+
+SPREAD = [
+    "replicas: 2, placement: {max_replicas_per_node: 1}",
+    "replicas: 4, placement: {max_replicas_per_node: 2}",
+    "replicas: 2, placement: {preferences: [{spread: node.labels.shelf}]}",
+]
+FLOATING = {"routing": "host", "entry_phone": "a", "entry_moves": True}
+
+
+@pytest.mark.parametrize("deploy", SPREAD)
+def test_spread_replicas_do_not_keep_their_stack_from_failover(deploy):
+    def errors(keys):
+        services = f"web: {{image: web, deploy: {{{deploy}}}, {keys}}}, db: {{image: db}}"
+        text = f"{{services: {{{services}}}, volumes: {{own: }}}}"
+        spec = load(text, source="app.yml", stack="app", variables={}, read=lambda path: path)
+        stacks = place(
+            {"app": ImageMounts(query=lambda _: ["/a"]).add(spec, {}, Path())}, Ingress()
+        )
+        nodes = [Node(name=name, role="manager") for name in "abc"]
+        return [*protection.errors(stacks, ["app"], nodes)]
+
+    assert errors("") == []
+    assert "app_own, which gets no standby" in "".join(errors("volumes: ['own:/b']"))
+
+
+@pytest.mark.parametrize("deploy", [*SPREAD, "replicas: 1", "replicas: 2"])
+def test_the_commands_know_the_volumes_of_spread_replicas(deploy):
+    service = replace(placed(f"{{{deploy}}}").services["web"], attachments=())
+    spec = service_spec(service, "web:1", [], AROUND)
+    spec |= {"Name": "app_web", "Labels": {"com.docker.stack.namespace": "app"}}
+    volumes = mounted.parse([{"Spec": spec}]).values()
+    assert {volume.is_spread for volume in volumes} == {deploy in SPREAD}
+
+
+@pytest.mark.parametrize("deploy", [*SPREAD, "replicas: 3"])
+def test_one_phrase_leaves_the_volumes_of_all_replicas_without_a_backup(deploy):
+    (phrase,) = Coverage.of(placed(f"{{{deploy}}}")).phrases
+    coverage = Coverage.of(placed(f"{{{deploy}, labels: {{cloudlet.accept: {phrase}}}}}"))
+    assert (coverage.names, coverage.lacking) == ([], {})
+
+
+def test_replicas_behind_a_floating_address_have_one_volume_on_each_manager():
+    spec = placed("{replicas: 2}", keys="ports: ['80:80']", **FLOATING)
+    assert (spec.services["web"].mode, sources(spec)) == ("global", [VOLUME])
+    assert not diagnostics.errors([spec], Ingress(**FLOATING), [Node(name="a", role="manager")])
+    single = placed("{replicas: 1}", keys="ports: ['80:80']", **FLOATING).services["web"]
+    assert (single.mode, single.pinned_volumes) == ("replicated", (VOLUME,))
+
+
+def test_replicas_that_host_routing_made_global_get_their_volume_without_an_edit():
+    last, keys = state_with(replicas=-1), "deploy: {replicas: 2}"
+    assert VOLUME in sources(under_file(last, keys, query=lambda _: ["/store/data"]))
 
 
 def test_the_replicas_of_a_database_are_held_back_because_no_port_can_guard_them():

@@ -134,6 +134,31 @@ def test_network_storage_holds_a_new_image_back_until_one_label_accepts_it_for_g
     assert (deploy(2, **accepted), lab.copies) == (0, [("before-update", 1, {"old"})])
 
 
+def test_an_images_volume_on_several_phones_holds_only_its_own_services_image_back(lab):
+    def deploy(release, of_agent):
+        lab.write(release)
+        lab.stacks["x"]["services"]["agent"] = {
+            "image": f"{OTHER}:1.{of_agent}.0",
+            "volumes": ["of-agent-data:/data"],
+            "deploy": {"mode": "global"},
+        }
+        lab.stacks["x"]["volumes"]["of-agent-data"] = {}
+        return lab.up()
+
+    def wanted(spec, service):
+        """The imitated phones have only pinned volumes."""
+        return Lab._wanted(
+            lab, spec, replace(service, mounts=()) if service.name == "agent" else service
+        )
+
+    lab._wanted = wanted
+    for _ in range(2):
+        lab.releases.publish(OTHER)
+    assert (deploy(0, 0), deploy(1, 0), lab.state) == (0, 0, NEW)
+    assert lab.copies[-1] == ("before-update", 0, {"old"})
+    assert (deploy(1, 1), '"of-agent-data without backup"' in lab.text) == (1, True)
+
+
 def test_a_volume_that_never_fits_needs_only_one_label(lab):
     lab.machines["b"].free = 1
     assert (lab.deploy(1), '"data without backup"' in lab.text) == (1, True)
