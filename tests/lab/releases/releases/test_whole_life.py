@@ -11,7 +11,6 @@ import pytest
 import yaml
 
 from cloudlet.toolchain.versions import plugin_versions
-from components.compose.identifiers import LEAVES_VOLUME_LABEL
 from tests.support.lab import released, small_swarm
 from tests.support.lab.harness import Lab, wait_for
 from tests.support.lab.phones import docker_inventory
@@ -23,7 +22,6 @@ IDLE = {"image": "busybox:1", "command": "sleep 1d", "stop_grace_period": "1s"}
 SERVICES = {
     "named": IDLE | {"volumes": ["data:/data"]},
     "bare": IDLE | {"volumes": ["/data"]},
-    # No named volume can keep the anonymous ones of two tasks.
     "pair": IDLE | {"volumes": ["/data"], "deploy": {"replicas": 2}},
 }
 
@@ -82,24 +80,18 @@ def test_a_refresh_before_the_upgrade_keeps_each_resource(old):
     assert old.docker_plugins() == {"5.1.0"}
 
 
-def test_the_upgrade_loses_no_file_without_consent(old):
+def test_the_upgrade_loses_no_file(old):
     if old.release == released.FIRST:
-        refused, kept = old.up(), old.note("pair")
-        deploy = {"replicas": 2, "labels": {LEAVES_VOLUME_LABEL: "true"}}
-        old.write(SERVICES | {"pair": SERVICES["pair"] | {"deploy": deploy}})
         old.up().ok()
-        assert "notes_pair must restart for the upgrade" in refused.output
-        assert kept == "pair"
     else:
-        # The plan names the restart of `bare`, whose volume gets a name.
-        tasks = {task for task in released.users_tasks(old) if "_bare." not in task}
+        # The plan names the restarts of `bare` and `pair`, whose volumes get names.
+        tasks = {task for task in released.users_tasks(old) if "_named." in task}
         plan = old.operations("preview").ok().output
         print(plan)
         assert "provider" not in plan
         old.up().ok()
         assert tasks < {*released.users_tasks(old)}
-        assert old.note("pair") == "pair"
-    assert [old.note("named"), old.note("bare")] == ["named", "bare"]
+    assert [*map(old.note, SERVICES)] == [*SERVICES]
     assert old.docker_plugins() == {plugin_versions()["docker"]}
     old.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
