@@ -2,6 +2,7 @@
 
 from collections.abc import Collection
 from contextlib import suppress
+from functools import partial
 from http import HTTPStatus
 from threading import Lock, Semaphore
 from typing import Any
@@ -11,7 +12,8 @@ from components.dynamic import echo
 from components.dynamic.props import SwarmProps
 from components.project.hints import hint
 from components.remote.engine_api import NO_LEADER, Engine, EngineError, NoLeaderError, engine
-from components.remote.ssh import Host, PhoneError
+from components.remote.scripts import run_script
+from components.remote.ssh import Host, PhoneError, connect
 from components.remote.swarm_api import (
     LISTEN,
     cluster_id,
@@ -35,6 +37,10 @@ RESTART_TIMEOUT_SECONDS = 35.0
 # Each join polls a manager. With 27 at once, a slow one no longer admits the phones in time.
 PARALLEL_JOINS = 4
 _NO_ALPN = "missing selected ALPN property"
+
+
+class _OldManagerError(PhoneError):
+    """The phone's Docker refuses the TLS handshake of a manager with Docker 27 or older."""
 
 
 class _OpenJoins:
@@ -70,6 +76,26 @@ def join(
             in time; or the IP addresses of all managers have changed since they joined.
     """
     _refuse_moved_swarm(manager, props)
+    attempt = partial(_join, host, props, manager, address=address, role=role, staying=staying)
+    try:
+        return attempt()
+    except _OldManagerError:
+        # A Docker that ran before the phone's setup lacks ACCEPT_OLD_MANAGERS of engine.sh.
+        echo(f"{host.name}: restarting Docker, so that it accepts a manager with an older Docker")
+        with connect(host) as session:
+            run_script(session, "restart_docker.sh")
+        return attempt()
+
+
+def _join(
+    host: Host,
+    props: SwarmProps,
+    manager: Engine,
+    *,
+    address: str,
+    role: str,
+    staying: Collection[str],
+) -> str:
     with shared(_OpenJoins).turns, engine(host) as phone:
         state = _state_past_restart(phone)
         if state["NodeID"] and (listed := nodes_by_id(manager).get(state["NodeID"])):
@@ -131,13 +157,10 @@ def _await_join(manager: Engine, phone: Engine) -> str:
 
 
 def _explain_old_manager(name: str, reason: str) -> None:
-    """Raises PhoneError if the join has failed because the phone's Docker runs without the setting
-    ``ACCEPT_OLD_MANAGERS`` of ``engine.sh``."""
     if _NO_ALPN in reason:
-        raise PhoneError(
+        raise _OldManagerError(
             f"{name} cannot join the swarm, because its Docker refuses a manager whose Docker is "
-            f"older than 28. Reboot {name}, so that its Docker starts with cloudlet's setting for "
-            f"such managers, and run `{hint('up')}` again"
+            f"older than 28. Upgrade Docker on the managers, and run `{hint('up')}` again"
         )
 
 

@@ -133,27 +133,52 @@ def test_a_phone_that_reaches_no_manager_fails_once_with_the_cause(monkeypatch, 
     assert len(requests) == 1
 
 
-@pytest.mark.parametrize("is_in_background", [False, True])
-def test_a_docker_that_refuses_an_old_manager_is_not_called_leaderless(
-    monkeypatch, is_in_background
-):
-    three_managers(monkeypatch)
-    reason = (
-        'code = Unavailable desc = connection error: desc = "transport: authentication handshake '
-        "failed: credentials: cannot check peer: missing selected ALPN property. If you upgraded"
-    )
+NO_ALPN = (
+    'code = Unavailable desc = connection error: desc = "transport: authentication handshake '
+    "failed: credentials: cannot check peer: missing selected ALPN property. If you upgraded"
+)
 
+
+@pytest.fixture
+def scripts(monkeypatch):
+    ran = []
+    three_managers(monkeypatch)
+    monkeypatch.setattr(joining, "connect", lambda _: nullcontext())
+    monkeypatch.setattr(joining, "run_script", lambda _, name: ran.append(name))
+    monkeypatch.setattr(reaching, "connects", lambda *_: True)
+    return ran
+
+
+def test_a_docker_that_refuses_an_old_manager_restarts_and_joins(monkeypatch, scripts):
+    accepted = joining._request_join
+
+    def request(phone, body):
+        if not scripts:
+            raise NoLeaderError("w2", 503, NO_ALPN)
+        return accepted(phone, body)
+
+    monkeypatch.setattr(joining, "_request_join", request)
+    PROVIDER.create(props("w2"))
+    assert scripts == ["restart_docker.sh"]
+
+
+@pytest.mark.parametrize("is_in_background", [False, True])
+def test_a_docker_that_keeps_refusing_an_old_manager_is_not_called_leaderless(
+    monkeypatch, scripts, is_in_background
+):
     def request(_phone, _body):
         if not is_in_background:
-            raise NoLeaderError("w2", 503, reason)
-        failed = {"LocalNodeState": "error", "NodeID": "", "Error": reason}
+            raise NoLeaderError("w2", 503, NO_ALPN)
+        failed = {"LocalNodeState": "error", "NodeID": "", "Error": NO_ALPN}
         monkeypatch.setattr(joining, "swarm_state", lambda _: failed)
+        monkeypatch.setattr(joining, "_refuse_moved_swarm", lambda *_: None)
+        monkeypatch.setattr(joining, "_leave_old_swarm", lambda *_: None)
         return False
 
     monkeypatch.setattr(joining, "_request_join", request)
-    monkeypatch.setattr(reaching, "connects", lambda *_: True)
-    with pytest.raises(PhoneError, match=r"w2 cannot join .* older than 28\. Reboot w2"):
+    with pytest.raises(PhoneError, match=r"w2 cannot join .* older than 28\. Upgrade Docker"):
         PROVIDER.create(props("w2"))
+    assert len(scripts) == 1
 
 
 def test_the_managers_leave_last_so_that_a_second_run_still_finds_the_moved_swarm(

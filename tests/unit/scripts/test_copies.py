@@ -218,6 +218,14 @@ NO_SESSION = "\nFatal: unable to open repository: unable to start the sftp sessi
         (1, f"config file has zero size, invalid repository?{GO_STACK}", "to start anew"),
         (1, f"Remove(<key/3d56>) failed\nmain.main\n\tcmd/main.go:9{GO_STACK}", "3d56>) failed"),
         (1, f"{UNLOADED}connection lost{GO_STACK}", "the connection broke"),
+        # restic 0.20 reports a failed command twice.
+        (
+            1,
+            "subprocess sh: no such table\nsubprocess sh: the command that copies data failed\n"
+            "error: failed to save /files.tar: Fatal: command failed: exit status 1\n"
+            "Fatal: unable to save snapshot: failed to save /files.tar: Fatal: command failed",
+            "no such table the command that copies data failed",
+        ),
     ],
 )
 def test_a_server_that_refuses_the_phone_is_reported_with_its_reason(
