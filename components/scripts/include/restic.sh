@@ -158,6 +158,10 @@ reason() {
 	local messages unloaded words
 	# ssh ends its lines with CR LF.
 	messages=$(tr -d '\r' | without_stack_trace)
+	# volume.sh names the cause, and restic's own lines about its exit status would hide that.
+	if contains "$messages" 'the command that copies' && contains "$messages" 'command failed'; then
+		printf '%s\n' "$messages" | sed -n 's/^subprocess [^ ]*: //p' | tail -n 2 | tr '\n' ' ' | grep . && return
+	fi
 	if [ "$1" -ne "$LOCKED" ] && [ "$1" -ne "$WRONG_PASSWORD" ] && refusal "$messages"; then
 		return
 	fi
