@@ -72,7 +72,9 @@ def tasks(lab, own_stack):
 
 class TestVolumesOfSeveralTasks:
     def test_each_running_task_keeps_the_files_of_its_anonymous_volume(self, tasks):
-        assert tasks.deploy().count("moved the data of /data") >= 6
+        output = tasks.deploy()
+        for volume in ("web-data", "web-data.slot-2", "web-data.slot-3", "agent-data"):
+            assert f"moved the data of /data into {tasks.stack.name}_of-{volume}\n" in output
         tasks.assert_kept()
         assert len(tasks.phones()) == 1
 
