@@ -16,7 +16,6 @@ from components.config.encrypted_values import EncryptedValues
 from components.config.lab import LabConfig as Configured
 from components.placement.groups import VolumeGroup
 from components.project.own_program import is_own_program, record_in_code
-from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host
 from components.remote.swarm_api import any_manager
@@ -26,6 +25,7 @@ from components.state.saved_state import resources_in
 from components.state.storage import DeployedCopies
 from components.state.swarms import DeployedSwarm
 from components.storage.declaration import DECLARATION, Declaration
+lazy from components.remote import host_cache
 
 from . import passphrase, plain_file, program_lab, recorded
 from .errors import OperationError

@@ -17,7 +17,6 @@ from . import links
 from .links import Links, Report, Stage
 
 SCRIPT: Final = "encryption.sh"
-_TURNED_OFF: Final = "cloudlet:swarm: {encrypt: false}"
 # All phones download their packages at the same time, over one wifi.
 _INSTALL_TIMEOUT_SECONDS: Final = 3600.0
 
@@ -115,10 +114,11 @@ class Switch:
             if other not in self.missed
         ]
         if broken:
+            turned_off = setting_name("cloudlet:swarm: {encrypt: false}")
             raise PhoneError(
                 f"WireGuard does not work between {'; '.join(broken)}. Let the port "
                 f"{WIREGUARD_PORT}/udp and IP fragments through each firewall between them, or "
-                f"send their traffic unencrypted with {setting_name(_TURNED_OFF)}"
+                f"send their traffic unencrypted with {turned_off}"
             )
 
     def _answering(self, lab: Mapping[str, Links]) -> dict[str, Links]:
