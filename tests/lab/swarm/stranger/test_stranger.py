@@ -33,7 +33,8 @@ done; true"""  # noqa: E501
 @pytest.fixture(scope="module")
 def lab(tmp_path_factory, removed_at_the_end):
     made = Lab(tmp_path_factory.mktemp("closed"), 3)
-    made.kinds = made.kinds | {"phone-2": made.kinds["phone-3"], "phone-3": "sudo"}
+    # Docker before 28 forwards a neighbour's packets to containers, which only our rules prevent.
+    made.kinds = {"phone-1": "sudo", "phone-2": made.kinds["phone-3"], "phone-3": "sudo"}
     made.configure(stacks={"monitoring": MONITORING}, names={"portainer": "portainer_portainer"})
     made.lab_up("--blank")
     default_lab.write(
