@@ -36,8 +36,8 @@ main() {
 	trap 'exit 0' TERM INT HUP
 	while :; do
 		tables=$(nft list tables)
-		keep "$tables" "$WG_TABLE" "$WG_RULES_FILE" "the traffic to other phones is not encrypted"
-		keep "$tables" "$1" "$2" "other machines reach the ports of Swarm and the registry"
+		keep "$tables" "ip $WG_TABLE" "$WG_RULES_FILE" "the traffic to other phones is not encrypted"
+		keep "$tables" "inet $1" "$2" "other machines reach the ports of Swarm and the registry"
 		if [ -e "$WG_CONFIG" ]; then
 			keep_wg
 		fi

@@ -2,6 +2,9 @@
 
 import pytest
 
+from components.remote import shell
+from tests.support.fake_phone import ONE_ROUND
+
 NFT = """case $* in
 "-f -") cat >"$STATE/rules"; [ ! -e "$STATE/old_kernel" ] ;;
 "-c -f -") cat >/dev/null ;;
@@ -9,6 +12,7 @@ list*) cat "$STATE/rules" ;;
 delete*) rm "$STATE/rules" ;;
 esac
 """
+WIREGUARD_FILE = "etc/nftables.d/58_cloudlet-wireguard.nft"
 KEY = "var/lib/cloudlet/wireguard/private-key"
 FILE = "etc/nftables.d/59_cloudlet-phones.nft"
 
@@ -133,3 +137,22 @@ def test_down_removes_the_key(phone):
     phone.write(KEY, "secret")
     call(phone, "remove")
     assert not (phone.root / KEY).exists()
+
+
+@pytest.mark.parametrize(
+    ("left", "loaded"),
+    [
+        (["inet cloudlet-phones", "ip cloudlet-phones", "ip cloudlet-wireguard"], []),
+        (["ip cloudlet-phones", "ip cloudlet-wireguard"], [FILE]),
+        (["inet cloudlet-phones", "ip cloudlet-phones"], [WIREGUARD_FILE]),
+        ([], [WIREGUARD_FILE, FILE]),
+    ],
+)
+def test_the_phone_loads_just_those_rules_again_that_were_deleted(phone, left, loaded):
+    for file in (FILE, WIREGUARD_FILE):
+        phone.write(file, "rules")
+    (phone.state / "rules").write_text("".join(f"table {table}\n" for table in left))
+    program = ONE_ROUND + phone.text(shell.program("keep_rules.sh"))
+    phone.sh(program, "cloudlet-phones", str(phone.root / FILE))
+    files = [call[2] for call in phone.calls() if call[:2] == ["nft", "-f"]]
+    assert files == [str(phone.root / file) for file in loaded]
