@@ -43,6 +43,7 @@ registry_ports() {
 #
 # A member with a cable and wifi in one network may send from its other address, which the phones would refuse. UDP gets
 # the right one without NAT, because gossip would keep an entry of conntrack alive after the address has changed.
+# The kernel then corrects an overlay packet's checksum wrongly, unless it has yet to split the packet. So it gets none.
 rules() {
 	cat <<-END
 		# Made by cloudlet.
@@ -82,6 +83,7 @@ rules() {
 			chain output {
 				type filter hook output priority -300
 				udp sport 7946 udp dport 7946 update @members { ip daddr }
+				ip saddr != $1 ip daddr { $2 } udp dport $4 meta length <= $WG_MTU ip saddr set $1 udp checksum set 0
 				ip saddr != $1 ip daddr { $2 } udp dport { 7946, $WG_PORT, $4 } ip saddr set $1
 			}
 		}

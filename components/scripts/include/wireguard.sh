@@ -65,7 +65,7 @@ sends_encrypted() {
 # link_works SECONDS ADDRESS: whether a packet of full size gets through the interface and back, in about this time
 link_works() {
 	local tries="$1"
-	until ping -c 1 -W 1 -s "$LARGEST_PING" -I "$WG_INTERFACE" "$2" >/dev/null 2>&1; do
+	until busybox ping -c 1 -W 1 -s "$LARGEST_PING" -I "$WG_INTERFACE" "$2" >/dev/null 2>&1; do
 		tries=$((tries - 1))
 		[ "$tries" -gt 0 ] || return 1
 	done
