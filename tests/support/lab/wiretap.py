@@ -13,12 +13,10 @@ FILE = "/tmp/heard"
 def listening(on, addresses):
     """``on`` runs a script on the phone. The result is filled when the block ends."""
     words = shlex.join(["python3", "-c", PROGRAM, FILE, *addresses])
-    process = on(
-        f"rm -f {FILE}; {words} >/dev/null 2>&1 & echo $!; until [ -e {FILE} ]; do sleep 0.1; done"
-    )
+    on(f"rm -f {FILE}*; {words} >/dev/null 2>&1 & until [ -e {FILE}.on ]; do sleep 0.1; done")
     heard = bytearray()
     try:
         yield heard
     finally:
-        # The program may still be writing what the kernel has queued.
-        heard += base64.b64decode(on(f"sleep 1; kill {process.strip()}; base64 {FILE}"))
+        end = f"rm {FILE}.on; until [ -e {FILE} ]; do sleep 0.1; done; base64 {FILE}"
+        heard += base64.b64decode(on(end))
