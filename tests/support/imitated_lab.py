@@ -374,7 +374,8 @@ class Machine:
             "Spec": lab.swarm[name]["TaskTemplate"],
             "CreatedAt": _timestamp(since),
             "DesiredState": "running" if state == "running" else "shutdown",
-            "Status": {"State": state, "Timestamp": _timestamp(since)},
+            "Status": {"State": state, "Timestamp": _timestamp(since)}
+            | ({"Err": "task: non-zero exit (1)"} if state == "failed" else {}),
         }
 
     def _config(self, name):

@@ -162,8 +162,9 @@ class Life(LabWithRollouts):
         )
 
     def check_writers(self):
-        servers = [name for name in self.tasks if name.endswith(("_web", "_site"))]
-        assert len(servers) < 2, f"{servers} write one volume"
+        for keys in (("_web", "_site"), "_db", "_api"):
+            servers = [name for name in self.tasks if name.endswith(keys)]
+            assert len(servers) < 2, f"{servers} write one volume"
 
     def check_data(self):
         for volume, rows in self.acknowledged.items():
