@@ -105,7 +105,8 @@ def _resume(manager: Engine, services: Collection[str]) -> None:
         # Rollouts run in a different process, so any successor may be in the middle of one.
         for action in decide(Snapshot(specs=specs, coming=held_spec.successors_in(specs))):
             if isinstance(action, Resume) and action.service in services:
-                action.run(manager)
+                with suppress(PhoneError):
+                    action.run(manager)
 
 
 def _in_use(network: Network, blockers: Sequence[Mapping[str, Any]], user: str) -> str:

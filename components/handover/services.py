@@ -11,7 +11,6 @@ from typing import TypedDict
 from components.base.errors import CloudletError
 from components.compose.storage import home_constraint
 from components.dynamic import show
-from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service
@@ -25,7 +24,6 @@ from components.services.sending import update_service, wants_tasks
 from components.services.specs.docker_spec import constraints_of, stack_of
 from components.services.specs.drift import changed_keys
 from components.services.volume_data import has_new_version_run
-from components.storage.downgrades import downgrade_holds
 from components.storage.unfinished.decision import Resume, decide
 from components.storage.unfinished.snapshot import Snapshot
 
@@ -76,6 +74,7 @@ class ServiceHandover:
         # The same, and the predecessors that needed no stop because they had their new spec.
         self._predecessors: list[str] = []
         self._has_made_room = False
+        self._has_unread_tasks = False
         self._old_spec: ServiceSpec | None = None
         # The same, if the service was stopped for a handover.
         self._held_spec: ServiceSpec | None = None
@@ -113,17 +112,19 @@ class ServiceHandover:
     def has_new_version_run(self) -> bool:
         """Returns whether this run has started a new version of any service in this one's stack,
         which may have changed the data. Call it before Swarm drops the failed tasks. Tasks that
-        cannot be read do not count, because this only chooses advice, and a rollback must follow.
+        cannot be read do not count, because a rollback must follow.
         """
         if self._old_spec is None:
             return False
         stack = stack_of(self._old_spec)
         for name, (before, taken) in [*self._run.before.items()]:
             if stack not in self._run.changed_stacks and stack_of(before["Spec"]) == stack:
-                with suppress(PhoneError):
+                try:
                     tasks = self._manager.get("/tasks", filters={"service": [name]})
                     if has_new_version_run(before, tasks, taken):
                         self._run.changed_stacks.add(stack)
+                except PhoneError:
+                    self._has_unread_tasks = True
         return stack in self._run.changed_stacks
 
     def stop_predecessors(self) -> None:
@@ -145,10 +146,11 @@ class ServiceHandover:
             predecessors.edit_record(self._manager, name, held_spec.mark_final)
 
     @contextmanager
-    def own_turn(self) -> Generator[ServiceObject]:
-        """Yields the service, for the caller to send its new spec. If a successor needs what the
-        old tasks have, they have ended by then. Afterwards, no successor stops the service."""
+    def own_turn(self, image: str = "") -> Generator[ServiceObject]:
+        """Yields the service, for the caller to send its spec with ``image``. If a successor needs
+        what the old tasks have, they have ended by then. Afterwards, no successor stops it."""
         manager, service = self._manager, self._service
+        self._edit_records(partial(held_spec.note_heir, successor=service, image=image))
         with self._run.lock(service):
             self._leave_old_networks()
             if self._props.get("stops_first"):
@@ -219,7 +221,7 @@ class ServiceHandover:
                 return (has_run and is_predecessor) or stack_of(old) in self._run.changed_stacks
 
             self._withdraw()
-            self._release_predecessors()
+            self._release_predecessors(may_have_run=has_run or self._has_unread_tasks)
             specs = predecessors.all_specs(self._manager)
             for name in (name for name in specs if held_spec.record_of(specs[name])):
                 try:
@@ -284,24 +286,20 @@ class ServiceHandover:
                 else:
                     predecessors.stop(manager, service, self._stopped, has_failed=True)
 
-    def _release_predecessors(self) -> None:
+    def _release_predecessors(self, *, may_have_run: bool) -> None:
         """Takes the service out of its predecessors' records, unless it still has their volume, as
-        after the rollback to a spec that a killed `up` has sent, or has left data there that is too
-        new for one of them."""
+        after the rollback to a spec that a killed `up` has sent."""
         spec = inspect_service(self._manager, self._service)["Spec"]
         taken = {*map(home_constraint, self._volumes)}
         if wants_tasks(spec) and taken.intersection(constraints_of(spec)):
             return
-        was_heir = any(self._service in record["heirs"] for record in self._stopped.values())
-        had_volume = self._old_spec and taken.intersection(constraints_of(self._old_spec))
-        if (was_heir or had_volume) and self._may_have_migrated():
-            return
-        self._edit_records(partial(held_spec.forget_successor, successor=self._service))
-
-    def _may_have_migrated(self) -> bool:
-        hosts = host_cache.all_hosts(self._manager)
-        older = downgrade_holds.older_without(self._service, self._manager, hosts, self._volumes)
-        return older is None or not older.isdisjoint(self._predecessors)
+        for name in self._predecessors:
+            # An earlier run may have started it, whose tasks are gone.
+            record = self._stopped.get(name)
+            is_heir = may_have_run or not record or self._service in record["heirs"]
+            forget = partial(held_spec.forget_successor, successor=self._service, is_heir=is_heir)
+            with self._run.lock(name):
+                predecessors.edit_record(self._manager, name, forget)
 
     def _resume_unless_replaced(self, name: str) -> dict[str, held_spec.Record]:
         with self._run.lock(name):

@@ -31,7 +31,7 @@ class Record(TypedDict):
     was_running: bool
     listened: list[int]
     volumes: list[str]  # those that it hands over
-    heirs: list[str]  # the successors that were sent one of those
+    heirs: list[str]  # the successors that may have run another image since, even if they are gone
     # The successors that have taken what no spec shows: room, or a port of the phone's own network.
     tenants: list[str]
     is_final: bool  # whether data has moved or was renewed, so that this spec must not run again
@@ -50,7 +50,7 @@ def record_of(spec: ServiceSpec) -> Record | None:
     local = sorted(name for name in _sources(spec) if home_constraint(name) in rules)
     record.setdefault("volumes", local)
     record.setdefault("tenants", [*record["successors"]])
-    record.setdefault("heirs", [])
+    record.setdefault("heirs", [*record["successors"]])
     record.setdefault("is_final", False)
     return record
 
@@ -92,16 +92,23 @@ def give_up(spec: ServiceSpec, successors: Collection[str], volumes: Collection[
     _store(spec, record)
 
 
+def note_heir(spec: ServiceSpec, successor: str, image: str) -> None:
+    """Records that ``successor`` may start ``image``, unless that is the stopped service's own."""
+    own = spec["TaskTemplate"].get("ContainerSpec", {}).get("Image", "")
+    if (record := record_of(spec)) and image != own:
+        record["heirs"] = sorted({*record["heirs"], successor})
+        _store(spec, record)
+
+
 def note_sent(spec: ServiceSpec, successor: ServiceSpec, volumes: Collection[str]) -> None:
     """Records that a stopped service's ``successor`` has its new spec, which takes ``volumes``."""
     give_up(spec, [name := successor["Name"]], volumes)
-    if (record := record_of(spec)) is None:
-        return
-    if has_volume(record, successor):
-        record["heirs"] = sorted({*record["heirs"], name})
-    elif not has_port(record, successor):
+    note_heir(spec, name, successor["TaskTemplate"].get("ContainerSpec", {}).get("Image", ""))
+    if (record := record_of(spec)) and not (
+        has_volume(record, successor) or has_port(record, successor)
+    ):
         record["tenants"] = sorted({*record["tenants"], name})
-    _store(spec, record)
+        _store(spec, record)
 
 
 def mark_final(spec: ServiceSpec) -> None:
@@ -149,10 +156,12 @@ def detach(spec: ServiceSpec, networks: OldNetworks) -> None:
     _store(spec, record)
 
 
-def forget_successor(spec: ServiceSpec, successor: str) -> None:
-    """Records that ``successor`` has given back all that it took from this service."""
+def forget_successor(spec: ServiceSpec, successor: str, *, is_heir: bool) -> None:
+    """Records that ``successor`` has given back all that it took from this service. If it may have
+    run, it still ``is_heir``."""
     if record := record_of(spec):
-        for names in (record["successors"], record["heirs"], record["tenants"]):
+        heirs = [] if is_heir else record["heirs"]
+        for names in (record["successors"], record["tenants"], heirs):
             if successor in names:
                 names.remove(successor)
         _store(spec, record)

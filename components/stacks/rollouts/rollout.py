@@ -298,7 +298,7 @@ def _roll_out(olds: RolloutOutputs | None, news: RolloutInputs) -> dict[str, Any
     """Does what :func:`decide` says, and waits for the tasks. Returns the outputs."""
     with _deploying(news) as (manager, handover, trial):
         outs = {**_outputs_of(news), "docker_id": _job_id(manager, olds, news)}
-        with handover.own_turn() as service:
+        with handover.own_turn(image_of(news["spec"])) as service:
             running = _observe(manager, olds, news, service, trial)
             action = decide(olds, news, running)
             ports = rollout_wait.choose_ports(

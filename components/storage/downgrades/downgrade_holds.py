@@ -8,15 +8,18 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
+from components.compose import build_names
 from components.project.hints import hint
+from components.remote import host_cache
 from components.remote.engine_api import Engine
-from components.remote.ssh import Host
-from components.remote.swarm_api import update_spec
+from components.remote.ssh import Host, PhoneError
+from components.remote.swarm_api import inspect_service, update_spec
 from components.services import holds, missed_stops
 from components.services.holds import Hold
+from components.services.specs.docker_spec import image_of
 from components.storage.volumes import in_swarm
 
-from . import image_records
+from . import image_records, version_check
 from .version_messages import describe_held_service
 from .version_model import Downgrade
 
@@ -49,22 +52,25 @@ def hold_older(
             hold(manager, image_records.older_than(name, volume.record, view.deployed, hosts), echo)
 
 
-def older_without(
-    successor: str, manager: Engine, hosts: Mapping[str, Host], volumes: Collection[str]
-) -> set[str] | None:
-    """Returns the services that are too old for the volumes' data once ``successor`` is gone. Its
-    images then count as their own, as after a rename. ``None`` if a history is unreadable."""
-    view = image_records.view_of(manager)
-    states = image_records.LabRecords(hosts, view).volumes(volumes)
-    if not all(state.is_reachable for state in states.values()):
-        return None
-    others = [service for service in view.deployed if service.service != successor]
-    return {
-        finding.service
-        for name, state in states.items()
-        if not state.is_empty
-        for finding in image_records.older_than(name, state.record, others, hosts)
-    }
+def refuse_older(manager: Engine, name: str, handed_over: Collection[str]) -> None:
+    """Raises PhoneError if a newer version of the stopped service may have migrated its stack's
+    data, under any name, or if a volume that it has ``handed_over`` has no readable history."""
+    hosts, view = host_cache.all_hosts(manager), image_records.view_of(manager)
+    service = next((one for one in view.deployed if one.service == name), None)
+    image = image_of(inspect_service(manager, name)["Spec"])
+    # Swarm's own rollback also returns to a build that does not mount the data.
+    if service is None or (build_names.name_of(image) and not handed_over):
+        return
+    written = {key for one in view.deployed if one.stack == service.stack for key in one.mounts}
+    for volume, state in image_records.LabRecords(hosts, view).volumes(sorted(written)).items():
+        if volume in handed_over and not state.is_reachable:
+            raise PhoneError(f"{volume} may have newer data, and its phone does not answer")
+        if state.is_empty:
+            continue
+        alone = replace(service, image=image, mounts={volume: "", **service.mounts})
+        record = version_check.lineage(volume, state.record, alone)
+        if findings := image_records.older_than(volume, record, [alone], hosts):
+            raise PhoneError(describe_held_service(findings[0]))
 
 
 def hold(manager: Engine, findings: Iterable[Downgrade], echo: Callable[[str], None]) -> None:

@@ -230,6 +230,13 @@ def older_than(
     ]
 
 
+def lineage(volume: str, record: ImageRecord, service: DeployedService) -> ImageRecord:
+    """Returns the service's own history, and those of its application under other names."""
+    described = PlannedService(service=service.service, image=service.image, mounts=service.mounts)
+    names = {service.service, *_peers(described, volume, record, ())}
+    return {name: history for name, history in record.items() if name in names}
+
+
 def users(volume: str, deployed: Sequence[DeployedService]) -> list[DeployedService]:
     """Returns all services of the stacks that write the volume, except those `update` stopped."""
     stacks = {service.stack for service in deployed if volume in service.mounts}

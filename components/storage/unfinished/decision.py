@@ -20,6 +20,7 @@ from components.storage.downgrades.version_model import PlannedService
 # These load Pulumi's SDK, which `status` needs only for unfinished work.
 lazy from components.services import stopping
 lazy from components.services.sending import wants_tasks
+lazy from components.storage.downgrades import downgrade_holds
 
 from . import handovers
 from .snapshot import Snapshot
@@ -38,6 +39,9 @@ class Resume:
         return f"the old {self.service} starts again, because its handover has not ended"
 
     def run(self, manager: Engine) -> None:
+        """Raises PhoneError, also if the service is too old for the data that its heirs left."""
+        if self.record["heirs"] and self.record["was_running"]:
+            downgrade_holds.refuse_older(manager, self.service, self.record["volumes"])
         resuming.resume(manager, self.service)
 
 

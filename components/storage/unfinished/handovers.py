@@ -29,9 +29,6 @@ def obstacle(record: Record, snapshot: Snapshot) -> str:
 
 
 def _has_taken(record: Record, name: str, successor: ServiceSpec | None) -> bool:
-    # An heir may have changed the data, even if it is gone now.
-    if name in record["heirs"]:
-        return True
     if successor is None:
         return False
     if has_volume(record, successor) or has_port(record, successor):

@@ -11,6 +11,7 @@ from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.storage import home_constraint
 from components.handover import networks, predecessors, services, unfinished
 from components.handover.services import ServiceHandover
+from components.remote import host_cache
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import update_spec
@@ -20,8 +21,10 @@ from components.services.readiness.waiting import ServiceFailedError
 from components.services.sending import wants_tasks
 from components.services.stopping import await_no_tasks
 from components.stacks.compatibility import CompatibilityProvider
-from components.storage.downgrades import image_records
+from components.storage.downgrades import downgrade_inputs, image_records
+from components.storage.downgrades.image_history import History, ImageRun
 from components.storage.downgrades.image_records import SwarmView
+from components.storage.downgrades.version_model import VolumeState
 from components.storage.updates.services import _withdrawn
 
 
@@ -140,7 +143,7 @@ def roll_out(mesh, new, *, fails=False, lacks_room=False, **props):
     try:
         with handover.undone_on_failure(is_wanted=True):
             handover.stop_predecessors()
-            with handover.own_turn():
+            with handover.own_turn(new["TaskTemplate"].get("ContainerSpec", {}).get("Image", "")):
                 resuming.with_free_ports(lambda: mesh.post("", new))
             handover.keeps_new_spec = True
             if lacks_room:
@@ -270,15 +273,96 @@ def test_a_successor_that_is_rolled_back_onto_the_volume_keeps_it_alone(mesh, pr
     assert [*mesh.running()] == ["pg"]
 
 
-@pytest.mark.parametrize("has_run_before", [False, True])
-def test_a_volume_with_an_unreadable_history_returns_only_if_no_earlier_run_has_used_it(
-    mesh, monkeypatch, has_run_before
+OLD, NEW = "acme/app:1.0.0", "acme/app:2.0.0"
+REJECTED = {"State": "rejected", "Err": "No such image"}
+
+
+def versioned(name, image, *ports, mounts=True):
+    made = with_volume(spec(name, *ports)) if mounts else spec(name, *ports)
+    made["Labels"][NAMESPACE_LABEL] = "s"
+    volumes = [{"Type": "volume", "Source": "data", "Target": "/data"}] * mounts
+    made["TaskTemplate"]["ContainerSpec"] = {"Image": image, "Mounts": volumes}
+    return made
+
+
+@pytest.fixture
+def histories(mesh, monkeypatch):
+    """Sets the images that each service has in the volume's history. Without any, it is unread."""
+
+    def view_of(_manager):
+        deployed = downgrade_inputs.deployed(mesh.specs.values())
+        return SwarmView(homes={"data": ["b"]}, deployed=deployed)
+
+    def write(target="/data", **images):
+        record = {
+            name: History(runs=tuple(ImageRun(image=it) for it in runs), target=target)
+            for name, runs in images.items()
+        }
+        monkeypatch.setattr(image_records, "read", lambda _: {"data": VolumeState(record=record)})
+
+    monkeypatch.setattr(image_records, "view_of", view_of)
+    monkeypatch.setattr(image_records, "read", lambda _: {})
+    monkeypatch.setattr(image_records.image_facts, "look_up", lambda *_: {})
+    monkeypatch.setattr(host_cache, "all_hosts", lambda _: {"b": "b"})
+    return write
+
+
+def replace_old(mesh, image, **more):
+    return roll_out(mesh, versioned("new", image), stops=["old"], volumes=["data"], **more)
+
+
+@pytest.mark.parametrize("is_readable", [False, True])
+@pytest.mark.parametrize(
+    ("image", "has_run", "returns"), [(OLD, True, True), (NEW, False, True), (NEW, True, False)]
+)
+def test_a_predecessor_returns_unless_a_newer_image_has_run(
+    mesh, histories, end_run, is_readable, image, has_run, returns
 ):
-    monkeypatch.setattr(image_records, "view_of", lambda _: SwarmView(homes={"data": ["off"]}))
-    mesh.add(with_volume(spec("db")))
-    for fails in [False] * has_run_before + [True]:
-        roll_out(mesh, with_volume(spec("pg")), stops=["db"], volumes=["data"], fails=fails)
-    assert [*mesh.running()] == ([] if has_run_before else ["db"])
+    mesh.add(versioned("old", OLD))
+    if is_readable:
+        histories(new=[OLD, image])
+    if not has_run:
+        mesh.statuses["new"] = REJECTED
+    replace_old(mesh, image, fails=True)
+    said = end_run()
+    assert [*mesh.running()] == ["old"] * returns
+    assert returns or ("the old old stays stopped" in said and "run `make up`" in said)
+
+
+def test_a_successor_that_has_run_earlier_counts_although_it_does_not_start_now(mesh, histories):
+    mesh.add(versioned("old", OLD))
+    histories(new=[OLD, NEW])
+    replace_old(mesh, NEW, fails=True)
+    mesh.statuses["new"] = REJECTED
+    assert f"{NEW} may have migrated" in replace_old(mesh, NEW, fails=True)
+    assert not mesh.running()
+
+
+@pytest.mark.parametrize("own", [{}, {"old": [OLD]}])
+def test_a_sibling_with_the_newer_image_does_not_hide_that_image(mesh, histories, own):
+    mesh.add(versioned("old", OLD), versioned("sibling", NEW))
+    histories(new=[OLD, NEW], sibling=[NEW], **own)
+    assert f"{NEW} may have migrated" in replace_old(mesh, NEW, fails=True)
+    assert [*mesh.running()] == ["sibling"]
+
+
+def test_a_predecessor_returns_after_a_different_application(mesh, histories):
+    mesh.add(versioned("old", OLD))
+    histories(old=[OLD], new=["acme/other:3.0.0"])
+    assert "the old old runs again" in replace_old(mesh, "acme/other:3.0.0", fails=True)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "returns"),
+    [(OLD, NEW, False), (f"acme/app:build_{'a' * 12}", f"acme/app:build_{'b' * 12}", True)],
+)
+def test_only_a_build_returns_to_a_database_that_its_successor_may_have_migrated(
+    mesh, histories, old, new, returns
+):
+    mesh.add(versioned("db", "acme/db:1.0.0"), versioned("old", old, 1, mounts=False))
+    histories("", new=[old, new])
+    roll_out(mesh, versioned("new", new, 1, mounts=False), stops=["old"], fails=True)
+    assert ("old" in mesh.running()) == returns
 
 
 @pytest.mark.parametrize("running_tasks", [0, 1])
@@ -545,9 +629,10 @@ def test_a_successor_keeps_its_room_or_its_port_in_the_phones_network(mesh, end_
         (with_volume(spec("new", mode=IDLE)), False),
     ],
 )
-def test_the_record_of_release_0_10_is_read(mesh, end_run, successor, resumes):
-    old = with_volume(spec("old", mode=IDLE))
-    old["Labels"] = {
+def test_the_record_of_release_0_10_is_read(mesh, histories, end_run, successor, resumes):
+    histories(old=[OLD])
+    old = versioned("old", OLD) | {"Mode": deepcopy(IDLE)}
+    old["Labels"] |= {
         "cloudlet.stopped-for-handover": "2",
         "cloudlet.handover": '{"successors": ["new"], "was_running": true, "listened": [80]}',
     }
@@ -604,11 +689,14 @@ def test_nothing_resumes_an_old_version_after_its_data_has_moved(mesh, monkeypat
     assert "db" not in mesh.running()
 
 
-def test_a_predecessor_does_not_start_on_the_data_of_a_successor_that_is_gone(mesh, end_run):
-    mesh.add(with_volume(spec("db")))
-    roll_out(mesh, with_volume(spec("pg")), stops=["db"], volumes=["data"])
-    del mesh.specs["pg"]
-    assert "the old db stays stopped: it has handed over to pg" in end_run()
+def test_a_predecessor_does_not_start_on_the_data_of_a_successor_that_is_gone(
+    mesh, histories, end_run
+):
+    mesh.add(versioned("old", OLD))
+    histories(new=[OLD, NEW])
+    replace_old(mesh, NEW)
+    del mesh.specs["new"]
+    assert f"the old old stays stopped: old has {OLD}, but {NEW} may have migrated" in end_run()
     assert not mesh.running()
 
 

@@ -5,6 +5,7 @@ from itertools import batched
 import pytest
 
 from components.stacks.rollouts import rollout_changes
+from components.storage.downgrades import downgrade_holds
 from components.storage.unfinished import handovers, updates
 from components.storage.unfinished.updates import Cancel, Continue, Keep, RollBack
 from components.storage.updates import services
@@ -23,6 +24,8 @@ RARE = (
     11001940,  # the undo of a stack that is not deployed is killed, and the stack is removed
     12014373,  # two killed renames leave an old service without a history, beside a new sibling
     12016818,  # an undo meets both services of a rename, which the files have taken back
+    15002652,  # a successor's first start has no trial, because a killed run has recorded its image
+    15003939,  # the same, while the predecessor has stayed stopped
 )
 BATCHES = [
     *batched(QUICK, 10, strict=True),
@@ -82,3 +85,10 @@ def test_the_lives_notice_a_mistake(tmp_path, monkeypatch, mistake):
         for seed in QUICK if mistake in MISTAKES else (*QUICK, *MORE):
             live(seed, tmp_path)
     print(caught.value.__notes__[0][:9])
+
+
+@pytest.mark.parametrize("seed", [15002652, 15003939])
+def test_the_lives_notice_a_predecessor_that_resumes_unchecked(tmp_path, monkeypatch, seed):
+    monkeypatch.setattr(downgrade_holds, "refuse_older", lambda *_: None)
+    with pytest.raises(AssertionError, match="data of a newer version"):
+        live(seed, tmp_path)
