@@ -266,6 +266,7 @@ class Swarm(pulumi.ComponentResource):
             },
             routing="host" if any(phone.routing == "host" for phone in phones.values()) else "mesh",
             data_path_port=self.args.settings.data_path_port,
+            encrypt=self.args.settings.encrypt,
             registry=phones[self._managers[0]].registry,
         )
 

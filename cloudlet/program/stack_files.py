@@ -150,6 +150,7 @@ def layout_of(lab: config.LabConfig) -> SwarmLayout:
         },
         routing=lab.routing,
         data_path_port=lab.swarm.data_path_port,
+        encrypt=lab.swarm.encrypt,
         registry=lab_images.registry_place(lab),
         floating_address=lab.floating_address,
     )

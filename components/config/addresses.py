@@ -22,8 +22,8 @@ _UNUSABLE = [
 _PRIVATE = [IPv4Network(block) for block in ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16")]
 # As in scripts/include/wireguard.sh. A stack with its own WireGuard needs the usual 51820.
 WIREGUARD_PORT = 7947
-# Ports that the swarm uses on every phone: for managers, and for messages between all members.
-SWARM_PORTS = ((2377, "tcp"), (7946, "tcp"), (7946, "udp"), (WIREGUARD_PORT, "udp"))
+# Ports that Swarm uses on every phone: for managers, and for messages between all members.
+SWARM_PORTS = ((2377, "tcp"), (7946, "tcp"), (7946, "udp"))
 _SWARM_NUMBERS: list[JsonValue] = [*sorted({number for number, _ in SWARM_PORTS})]
 
 

@@ -45,6 +45,7 @@ class SwarmLayout:
         *,
         routing: Routing,
         data_path_port: int,
+        encrypt: bool,
         registry: RegistryPlace | None,
         floating_address: str | None = None,
     ) -> Self:
@@ -60,7 +61,9 @@ class SwarmLayout:
         return cls(
             nodes=nodes,
             ingress=Ingress(routing=routing, entry_phone=entry, entry_moves=bool(floating_address)),
-            reserved=Reserved(addresses=addresses, ssh_ports=ssh, data_path_port=data_path_port),
+            reserved=Reserved(
+                addresses=addresses, ssh_ports=ssh, data_path_port=data_path_port, encrypt=encrypt
+            ),
             registry=registry,
             gateway=(floating_address or addresses.get(entry)) if routing == "host" else None,
         )
@@ -78,6 +81,7 @@ class SwarmLayout:
 
     def conflicts(self, specs: Mapping[str, StackSpec], secrets: frozenset[str]) -> Iterator[str]:
         """Yields the errors of stacks that are not placed yet."""
+        yield from self.reserved.clashes()
         yield from compose.conflicts(specs, on_one_phone=self.ingress.routing == "host")
         for spec in specs.values():
             yield from self.reserved.taken_by(spec)

@@ -64,14 +64,23 @@ def with_notes(stacks: Mapping[str, StackSpec], nodes: Collection[Node]) -> dict
             name: services[name][1].replicas for name in sorted(group.services.keys() - folders)
         }
         if sum(counts.values()) > 1:
-            names = ", ".join(
-                folders[volume].path if volume in folders else volume
-                for volume in sorted(group.volumes)
-            )
+            # The user has written none of these volumes' names.
+            paths = {
+                mount.source: f"the files in {mount.target}"
+                for name in counts
+                for mount in services[name][1].mounts
+                if storage.is_image_volume(services[name][1], mount)
+            }
+            known = paths | {volume: folder.path for volume, folder in folders.items()}
+            named = (known.get(volume, volume) for volume in sorted(group.volumes))
+            names = ", ".join(dict.fromkeys(named))
             users = ", ".join(
                 f"all replicas of {name}" if counts[name] > 1 else name for name in counts
             )
             note = f"stacks.{spec.name}: {users} run on one phone, because of {names}"
+            if paths:
+                label = f'{LEAVES_VOLUME_LABEL}: "true" under deploy.labels'
+                note += f". If such files may be lost, write {label}"
             noted[group.stack] = replace(spec, notes=(*spec.notes, one_line(note)))
             if any(may_be_only_read(folder, spec) for folder in folders.values()):
                 crowded.add(group.stack)

@@ -47,7 +47,8 @@ def settings(steps: Sequence[PreviewStep], *, phones_change: bool) -> Iterator[I
         resources = [step for step in steps if step.type == type_]
         if not any(resource.action for resource in resources):
             continue
-        if type_ in ("PhonesOnly", "Encryption") and whole_lab:
+        is_default = not any(resource.new.get("others") for resource in resources)
+        if type_ in ("PhonesOnly", "Encryption") and whole_lab and is_default:
             continue
         if item := _setting(type_, resources, phones_change=phones_change):
             yield item

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from ipaddress import ip_address, ip_network
 
 from components.compose import StackSpec
-from components.config.addresses import SWARM_PORTS
+from components.config.addresses import SWARM_PORTS, WIREGUARD_PORT
 from components.project.program_terms import setting_name
 
 
@@ -16,6 +16,15 @@ class Reserved:
     addresses: Mapping[str, str]
     ssh_ports: Collection[int]
     data_path_port: int
+    encrypt: bool
+
+    def clashes(self) -> Iterator[str]:
+        """Yields an error if two of the swarm's own ports are the same."""
+        if self.encrypt and self.data_path_port == WIREGUARD_PORT:
+            yield (
+                f"{setting_name('swarm.dataPathPort')}: WireGuard uses port {WIREGUARD_PORT} on "
+                "every phone; choose a different port, such as 4789"
+            )
 
     def taken_by(self, spec: StackSpec) -> list[str]:
         """Returns an error for each port or subnet of a stack that SSH, Swarm or a phone needs."""
@@ -36,6 +45,7 @@ class Reserved:
         return {
             **{(port, "tcp"): "SSH" for port in self.ssh_ports},
             **dict.fromkeys(SWARM_PORTS, "Swarm"),
+            **({(WIREGUARD_PORT, "udp"): "WireGuard"} if self.encrypt else {}),
             (self.data_path_port, "udp"): setting_name("swarm.dataPathPort"),
         }
 

@@ -316,6 +316,29 @@ def test_no_phone_joins_before_the_switch_and_no_link_goes_before_the_swarms_end
         assert "swarm-encryption" in waits[name]
 
 
+def test_the_first_plan_of_a_lab_names_them_too():
+    made = step(
+        "SwarmInit", PlanAction.ADD, {}, {"settings": {"heartbeat": "5", "certificate_expiry": "5"}}
+    )
+
+    def summaries(others):
+        added = step("Encryption", PlanAction.ADD, {}, {"others": others})
+        return [item.summary for item in lab_wide.settings([made, added], phones_change=True)]
+
+    assert summaries([]) == []
+    assert "unencrypted with 10.0.0.20" in summaries(["10.0.0.20"])[0]
+
+
+@pytest.mark.parametrize("taker", ["stack", "data path"])
+def test_only_a_lab_with_encryption_reserves_wireguards_port(tmp_path, taker):
+    (tmp_path / "app.yml").write_text("services: {web: {image: web, ports: ['7947:1/udp']}}")
+    stacks = {"app": {"file": "app.yml"}} if taker == "stack" else {}
+    swarm = {"dataPathPort": 7947} if taker == "data path" else {}
+    with pytest.raises(Exception, match=r"WireGuard uses (port )?7947"):
+        read(tmp_path, stacks=stacks, swarm=swarm)
+    assert not read(tmp_path, stacks=stacks, swarm=swarm | {"encrypt": False}).swarm.encrypt
+
+
 def test_an_up_of_one_application_encrypts_the_port_of_its_new_hostname():
     old = {"addresses": ["10.0.0.1", "10.0.0.2"], "proxied_ports": []}
     route = step("ProxySite", PlanAction.CHANGE, {"routes": {}}, {"routes": {"ha": "home_ha:8123"}})
