@@ -331,12 +331,11 @@ def test_the_first_plan_of_a_lab_names_them_too():
 
 @pytest.mark.parametrize("taker", ["stack", "data path"])
 def test_only_a_lab_with_encryption_reserves_wireguards_port(tmp_path, taker):
-    (tmp_path / "app.yml").write_text("services: {web: {image: web, ports: ['7947:1/udp']}}")
-    stacks = {"app": {"file": "app.yml"}} if taker == "stack" else {}
+    web = "ports: ['7947:1/udp']" if taker == "stack" else ""
     swarm = {"dataPathPort": 7947} if taker == "data path" else {}
     with pytest.raises(Exception, match=r"WireGuard uses (port )?7947"):
-        read(tmp_path, stacks=stacks, swarm=swarm)
-    assert not read(tmp_path, stacks=stacks, swarm=swarm | {"encrypt": False}).swarm.encrypt
+        read(tmp_path, web, swarm=swarm)
+    assert not read(tmp_path, web, swarm=swarm | {"encrypt": False}).swarm.encrypt
 
 
 def test_an_up_of_one_application_encrypts_the_port_of_its_new_hostname():
