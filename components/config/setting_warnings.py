@@ -52,8 +52,8 @@ def _mixed_addresses(written: Configuration) -> Iterator[str]:
         yield (
             f"phones: {' and '.join(public)} {'has' if len(public) == 1 else 'have'} no private "
             "address, unlike the other phones. Each phone admits the swarm only from its own "
-            "network, and traffic between containers is not encrypted; to use a rented server, "
-            "remove it here, and set up an SSH tunnel (docs/guides/public-access.md)"
+            "network; to use a rented server, remove it here, and set up an SSH tunnel "
+            "(docs/guides/public-access.md)"
         )
 
 

@@ -62,7 +62,10 @@ class SwarmLayout:
             nodes=nodes,
             ingress=Ingress(routing=routing, entry_phone=entry, entry_moves=bool(floating_address)),
             reserved=Reserved(
-                addresses=addresses, ssh_ports=ssh, data_path_port=data_path_port, encrypt=encrypt
+                addresses=addresses,
+                ssh_ports=ssh,
+                data_path_port=data_path_port,
+                encrypt=encrypt and len(nodes) > 1,
             ),
             registry=registry,
             gateway=(floating_address or addresses.get(entry)) if routing == "host" else None,

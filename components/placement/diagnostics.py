@@ -78,7 +78,8 @@ def with_notes(stacks: Mapping[str, StackSpec], nodes: Collection[Node]) -> dict
                 f"all replicas of {name}" if counts[name] > 1 else name for name in counts
             )
             note = f"stacks.{spec.name}: {users} run on one phone, because of {names}"
-            if paths:
+            # The label covers all of a service's volumes.
+            if paths.keys() >= group.volumes.keys():
                 label = f'{LEAVES_VOLUME_LABEL}: "true" under deploy.labels'
                 note += f". If such files may be lost, write {label}"
             noted[group.stack] = replace(spec, notes=(*spec.notes, one_line(note)))

@@ -310,7 +310,12 @@ see_that_it_charges() {
 	fi
 	if needs_reboot; then
 		rm -f "$OWED"
-		record reboot
+		# Without signs of power, this may be a power cut, whose end would look like the reboot's success.
+		if [ "$powered_looks" -ge "$REBOOT_LOOKS" ]; then
+			record reboot
+		else
+			record none
+		fi
 		reboot
 	elif ! is_fed; then
 		state=not-charging
