@@ -15,7 +15,7 @@ from components.images.versions.update_record import Update
 from components.project.hints import hint
 from components.storage.downgrades import image_records
 from components.storage.downgrades.image_history import contrast, is_same_image
-from components.storage.updates import data, folders, services
+from components.storage.updates import data, folders, journal, services
 from components.storage.updates.coverage import Coverage
 from components.storage.volumes import advice
 from components.storage.volumes.decision import decide
@@ -105,12 +105,19 @@ def _own_builds(app: RunningLab, update: Update) -> list[str]:
 
 def check_users(app: RunningStack, update: Update) -> None:
     """Raises OperationError if a container that the rollback does not cover would block it, or
-    would migrate the old data again."""
+    would migrate the old data again; or if another stack's update would bring newer data back."""
     places = data.locate(app.lab.hosts, app.manager, update.volumes)
     data.check_stop(app.lab.hosts, app.manager, app.stack, places.homes)
     with app.manager() as manager:
         folders.check_rollback(manager, app.lab.hosts, app.stack, places.homes)
         deployed = image_records.view_of(manager).deployed
+        unfinished = journal.read_all(manager)
+    for stack, written in unfinished.items():
+        if stack != app.stack and {*written.update.volumes} & {*update.volumes}:
+            raise OperationError(
+                f"the update of {stack}, which has the same data, has not ended; nothing was done. "
+                f"`{hint('up')}` ends it"
+            )
     covered = renames.origins(
         update,
         {service.service: service.image for service in deployed if service.stack == app.stack},

@@ -26,6 +26,7 @@ RARE = (
     12016818,  # an undo meets both services of a rename, which the files have taken back
     15002652,  # a successor's first start has no trial, because a killed run has recorded its image
     15003939,  # the same, while the predecessor has stayed stopped
+    17013385,  # an undo meets the killed update of the stack's other name
 )
 BATCHES = [
     *batched(QUICK, 10, strict=True),
